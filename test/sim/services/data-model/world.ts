@@ -57,14 +57,14 @@ export class World extends ResidentSimulation {
     hosts: readonly string[],
     oracle: WorldObserver,
     log: (line: string) => void,
-    { onEffect, ...hooks }: Pick<ServicesSimulationOptions, 'crashes' | 'onEffect' | 'onStep'> = {},
+    { onEffect, ...hooks }: Pick<ServicesSimulationOptions, 'core' | 'crashes' | 'onEffect' | 'onStep'> = {},
   ) {
     const [random, effects] = [seededRandom(seed), [] as ServicesEffect[]];
     const uuid = () => formatUuid(randomUuidBytes(random));
     super({
       ...hooks,
       seed,
-      core: { uuid },
+      core: { uuid, ...hooks.core },
       jobs: () => new JobScheduler({ random, nextDue }),
       onEffect: (effect) => {
         onEffect?.(effect);

@@ -9,6 +9,7 @@ import type {
 } from '../../../../src/services/core/protocol/protocol.js';
 import { buildScope } from '../../../../src/services/core/read/build-scope.js';
 import { parseTaskId } from '../../../../src/services/records/instance-id.js';
+import { assignServicePorts } from '../../../../src/services/spec/network/service-ports.js';
 import { isTerminal } from '../../../../src/wire/task-state.js';
 import type { Writer } from '../data-model/oracle.js';
 import { type Machine, World } from '../data-model/world.js';
@@ -72,6 +73,7 @@ export class MemberCluster extends World {
       machineLeft: ignore,
     };
     super(seed, HOSTS, observer, ignore, {
+      core: { assignServicePorts },
       onStep: (step) => this.#observe(step()),
       crashes: (effect) => this.#crashes(effect),
     });

@@ -2,7 +2,7 @@
 import { isReleaseActive } from '../../../../src/services/records/projects.js';
 import type { Operator } from './operator.js';
 import { Violation } from './oracle.js';
-import { type MemberProgram, SERVICES } from './project-file.js';
+import { type MemberProgram } from './project-file.js';
 
 /** Exceeds the deadlines of a release and of its rollback together. */
 const LIMIT_MS = 3_600_000;
@@ -24,7 +24,6 @@ export async function recover(operator: Operator): Promise<void> {
   const mustDeploy = () =>
     isBroken() ||
     operator.release?.state !== 'succeeded' ||
-    SERVICES.some((service) => cluster.countOf(service) === 0) ||
     covered.has('snapshot restore');
   if (!isBroken()) await waitFor(operator, findActiveRelease);
   if (mustDeploy()) {
@@ -42,7 +41,8 @@ export async function recover(operator: Operator): Promise<void> {
         `a correct file fails in a healthy cluster: ${JSON.stringify(operator.release?.failure)}`,
       );
   }
-  await waitFor(operator, () => findDefect(operator));
+  if (operator.release?.plan.isStopped) await operator.changeProject('start');
+  await waitFor(operator, () => findActiveRelease() ?? findDefect(operator));
 }
 
 async function waitFor(operator: Operator, findObstacle: () => string | undefined): Promise<void> {
@@ -75,6 +75,7 @@ function findDefect(operator: Operator): string | undefined {
   const { cluster, oracle } = operator;
   const { databases } = cluster;
   for (const { instances, service, version } of listPrograms(operator)) {
+    if (instances === 0) return `${service} stays stopped`;
     const [missing] = oracle.listMissing(service, cluster);
     if (missing !== undefined) return `${missing} is not ready`;
     const tasks = databases.membersOf(service);
