@@ -2,7 +2,7 @@
 import { isReleaseActive } from '../../../../src/services/records/projects.js';
 import type { Operator } from './operator.js';
 import { Violation } from './oracle.js';
-import { type MemberProgram } from './project-file.js';
+import type { MemberProgram } from './project-file.js';
 
 /** Exceeds the deadlines of a release and of its rollback together. */
 const LIMIT_MS = 3_600_000;
@@ -21,21 +21,20 @@ export async function recover(operator: Operator): Promise<void> {
   const findActiveRelease = () =>
     operator.release && isReleaseActive(operator.release) ? 'the release does not end' : undefined;
   const isBroken = () => listPrograms(operator).some(({ crashes, hangs }) => crashes || hangs);
-  const mustDeploy = () =>
-    isBroken() ||
-    operator.release?.state !== 'succeeded' ||
-    covered.has('snapshot restore');
+  const mustDeploy = () => isBroken() || operator.release?.state !== 'succeeded' || covered.has('snapshot restore');
   if (!isBroken()) await waitFor(operator, findActiveRelease);
   if (mustDeploy()) {
     if (isBroken()) covered.add('correction');
     const file = { ...operator.file, crashing: undefined, hanging: undefined };
     const options = covered.has('snapshot restore') ? ({ accept_data_risk: true } as const) : {};
+    const before = operator.release?.number;
     if (!(await operator.deploy(file, options))) {
       await waitFor(operator, findActiveRelease);
       await operator.deploy(file, options);
     }
     await waitFor(operator, findActiveRelease);
-    if (operator.release?.state !== 'succeeded')
+    // The file to which the project has been rolled back begins no release.
+    if (operator.release?.number !== before && operator.release?.state !== 'succeeded')
       throw new Violation(
         'progress',
         `a correct file fails in a healthy cluster: ${JSON.stringify(operator.release?.failure)}`,
