@@ -53,6 +53,8 @@ export class MemberCluster extends World {
   readonly #probes = new Map<string, Probe>();
   /** Every task that has started, by its instance id and incarnation. */
   readonly #started = new Map<string, MemberTask>();
+  /** By task id. */
+  readonly #unreportedExits = new Map<string, 'TASK_FAILED' | 'TASK_KILLED'>();
   readonly #checkResults = new WeakMap<ProbeResult, CheckResult>();
   readonly #random: Random;
   readonly #oracle: Oracle;
@@ -152,7 +154,8 @@ export class MemberCluster extends World {
     this.conditionOf(machine.host).fault = undefined;
     machine.state = 'up';
     for (const { agentId, id } of this.cluster.tasks.values())
-      if (agentId === machine.agentId && this.#hasVanished(id)) this.cluster.update(id, 'TASK_GONE');
+      if (agentId === machine.agentId && this.#hasVanished(id))
+        this.cluster.update(id, this.#unreportedExits.get(id) ?? 'TASK_GONE');
     this.cluster.returnAgent(machine.agentId);
     this.#announce(machine);
   }
@@ -160,7 +163,9 @@ export class MemberCluster extends World {
   exit(task: MemberTask, state: 'TASK_FAILED' | 'TASK_KILLED'): void {
     this.#log(`${task.name} exits`);
     this.databases.tasks.delete(task.id);
-    this.cluster.update(task.id, state);
+    // The master learns nothing from a disconnected agent.
+    if (this.conditionOf(task.host).fault === undefined) this.cluster.update(task.id, state);
+    else this.#unreportedExits.set(task.id, state);
     this.#hasChanged = true;
   }
 
