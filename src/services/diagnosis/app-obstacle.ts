@@ -341,14 +341,20 @@ function withUniqueRule({ instances, spec }: AppFacts, cause: string, advice: Ad
   };
 }
 
+/** Whether a member has last failed before all its peers had started. Its check may have lacked only a quorum. */
+function hasFailedBeforePeers({ health }: InstanceFacts, members: readonly InstanceFacts[]): boolean {
+  const failedAt = Math.max(...health.map(({ lastFailureAt = 0 }) => lastFailureAt));
+  return members.some(
+    (one) => one.hasBeenReady !== true || one.health.some(({ firstSuccessAt = -1 }) => firstSuccessAt >= failedAt),
+  );
+}
+
 /**
  * Finds an instance that fails a check or is being killed. The code is `unhealthy` only for a failed check of a task
  * that has been ready, while no change is in progress and no other member is starting. Otherwise it is `starting`.
  */
 function findCheckObstacle({ heldInstance, instances, isUnproven, rollout, spec }: AppFacts): Obstacle | undefined {
-  // The check of a member may need a quorum, and then fails until its peers have started.
-  const awaitsMember = spec.hasMembers === true && instances.some(({ hasBeenReady }) => hasBeenReady !== true);
-  const isChanging = isUnproven || awaitsMember || rollout?.state === 'rolling' || rollout?.state === 'returning';
+  const isChanging = isUnproven || rollout?.state === 'rolling' || rollout?.state === 'returning';
   for (const instance of instances) {
     const { id, isReady, phase, place, task } = instance;
     // Report a kill before looking at failed checks, because the kill itself makes the checks fail.
@@ -363,7 +369,8 @@ function findCheckObstacle({ heldInstance, instances, isUnproven, rollout, spec 
       };
     const failed = phase === 'running' && !isReady ? findFailedCheck(instance) : undefined;
     if (failed === undefined) continue;
-    const code = instance.hasBeenReady === true && !isChanging ? 'unhealthy' : 'starting';
+    const mayNeedPeer = spec.hasMembers === true && hasFailedBeforePeers(instance, instances);
+    const code = instance.hasBeenReady === true && !isChanging && !mayNeedPeer ? 'unhealthy' : 'starting';
     const held = heldInstance?.instanceId === id ? heldInstance : undefined;
     const isCutOff = instance.hasBeenReady && instance.health.some(({ isAlive, isSilent }) => !isAlive && isSilent);
     const advice =

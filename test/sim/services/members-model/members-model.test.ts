@@ -20,6 +20,13 @@ const RELEASE_WITHOUT_THE_LEADER: Scenario = {
   ],
 };
 
+const RESTORE_WITHOUT_A_QUORUM: Scenario['steps'] = [
+  { do: 'deploy', wait: 70 },
+  { do: 'snapshot' },
+  { do: 'app scale', pick: 1, wait: 5 },
+  { do: 'snapshot restore', wait: 100 },
+];
+
 const REGRESSIONS: readonly Regression[] = [
   {
     name: 'stops no member until one that was unreachable has passed its check again',
@@ -40,18 +47,18 @@ const REGRESSIONS: readonly Regression[] = [
   {
     name: 'does not fail a release while a member waits for the quorum that the release starts',
     file: 'services/diagnosis/app-obstacle.ts',
-    from: 'instances.some(({ hasBeenReady }) => hasBeenReady !== true)',
+    from: 'one.hasBeenReady !== true || one.health.some(({ firstSuccessAt = -1 }) => firstSuccessAt >= failedAt)',
     to: 'false',
     invariant: 'progress',
-    scenario: {
-      seed: 1,
-      steps: [
-        { do: 'deploy', wait: 70 },
-        { do: 'snapshot' },
-        { do: 'app scale', pick: 1, wait: 5 },
-        { do: 'snapshot restore', wait: 100 },
-      ],
-    },
+    scenario: { seed: 1, steps: RESTORE_WITHOUT_A_QUORUM },
+  },
+  {
+    name: 'does not fail a release if the peers of a member pass their checks just before it does',
+    file: 'services/diagnosis/app-obstacle.ts',
+    from: 'firstSuccessAt >= failedAt',
+    to: 'false',
+    invariant: 'progress',
+    scenario: { seed: 2, steps: RESTORE_WITHOUT_A_QUORUM },
   },
 ];
 
