@@ -13,7 +13,7 @@ describe.runIf(isLong)('the first release of PostgreSQL under Patroni', TIMEOUT,
     shop = new PostgresShop();
     return shop.start();
   }, TIMEOUT.timeout);
-  afterAll(() => shop?.site.stop());
+  afterAll(() => shop?.site.stop(), TIMEOUT.timeout);
 
   step('a corrected file succeeds after all members of etcd have crashed', () => correctFirstRelease(shop));
 

@@ -28,7 +28,7 @@ describe.runIf(isLong)('PostgreSQL under Patroni', () => {
     await shop.startClients();
     await untilReplicating(shop);
   }, TIMEOUT.timeout);
-  afterAll(() => shop?.site.stop());
+  afterAll(() => shop?.site.stop(), TIMEOUT.timeout);
 
   test('loses no row in random faults', { timeout: DURATION_MS + TIMEOUT.timeout }, async ({ annotate }) => {
     const random = seededRandom(testSeed());

@@ -31,7 +31,7 @@ beforeAll(async () => {
 afterAll(async () => {
   await s3?.stop();
   await shop?.site.stop();
-});
+}, TIMEOUT.timeout);
 
 async function standbyMachine(): Promise<string> {
   return othersThan(await shop.primaryMachine())[0] ?? '';
