@@ -14,6 +14,7 @@ import type { AppReport } from '../api/reports.js';
 import { isRolloutActive } from '../records/apps.js';
 import { lastWriteOf } from '../records/copies.js';
 import { GRACE_MS } from '../records/grace-periods.js';
+import { uuidOf } from '../records/instance-id.js';
 import { effectiveHealthChecks, type Instance, isCompleted, isQueued, taskIdOf } from '../records/instances.js';
 import type { ReleaseStep } from '../records/projects.js';
 import type { OrphanedCopy, SharedVolumeStatus } from '../records/reservations.js';
@@ -22,6 +23,7 @@ import type { AwaitedWriter } from '../records/unreachable-writers.js';
 import type { Advice, VerdictCode } from '../records/verdict.js';
 import { effectiveRolloutPolicy, isResidentApp } from '../spec/app-traits.js';
 import type { BackupSettings } from '../spec/common-spec.js';
+import { memberNameOf } from '../spec/members.js';
 import {
   adviseOnBlocker,
   adviseOnCheck,
@@ -133,7 +135,11 @@ function findFirstObstacle(app: AppFacts, now: number): Obstacle | undefined {
       advice: adviseOnSecret(awaitedSecret),
     };
   const ofMachines =
-    findRestoreObstacle(app) ?? findSharedVolumeObstacle(app) ?? findVolumeObstacle(app) ?? findAgentObstacle(app);
+    findRestoreObstacle(app) ??
+    findSharedVolumeObstacle(app) ??
+    findDeletedMember(app) ??
+    findVolumeObstacle(app) ??
+    findAgentObstacle(app);
   if (ofMachines !== undefined) return ofMachines;
   if (app.awaitedIngress !== undefined) return describeIngressHold(app.awaitedIngress);
   if (awaitedAppId !== undefined)
@@ -249,6 +255,24 @@ function findVolumeObstacle(app: AppFacts): Obstacle | undefined {
   );
 }
 
+/** A member whose volume is deleted keeps its index until its agent confirms that, because its task may still run. */
+function findDeletedMember({ ready, reservations = [], spec }: AppFacts): Obstacle | undefined {
+  if (!spec.hasMembers || ready >= spec.instances) return undefined;
+  for (const { memberIndex: index = spec.instances, obstacle, place, state } of reservations) {
+    const isReplaced = reservations.some((other) => other.memberIndex === index && other.state !== 'released');
+    if (state !== 'released' || obstacle !== 'away' || index >= spec.instances || isReplaced) continue;
+    return {
+      code: 'agent-unreachable',
+      cause: `the volume of ${memberNameOf(spec, index)} is being deleted, but its task may still run on ${place.host}, which is not connected`,
+      advice: {
+        text: 'Reconnect that agent. If its machine is off for good, mark it gone, and the member starts empty on another agent.',
+        commands: [sh`mesoctl agent gone ${place.host}`],
+      },
+    };
+  }
+  return undefined;
+}
+
 function findAgentObstacle(app: AppFacts): Obstacle | undefined {
   const { awaitedWriter, heldInstance, instances, spec } = app;
   const code = 'agent-unreachable';
@@ -326,11 +350,23 @@ function findQueueObstacle(app: AppFacts, now: number): Obstacle | undefined {
 }
 
 /** Explains an instance that fits no offer. `members` implies a constraint that its definition may not mention. */
-function withUniqueRule({ instances, spec }: AppFacts, cause: string, advice: Advice): Obstacle {
+function withUniqueRule({ instances, reservations = [], spec }: AppFacts, cause: string, advice: Advice): Obstacle {
   const [field] = spec.constraints.find(([, operator]) => operator === 'UNIQUE') ?? [];
   const code = 'unplaced';
   if (!spec.hasMembers || field === undefined || instances.every(isQueued)) return { code, cause, advice };
   const name = field.replace(/^@/, '');
+  const spare = reservations.find(({ isSpare, obstacle, state }) => isSpare && state === 'created' && !obstacle);
+  if (spare !== undefined) {
+    const volume = `${spec.id.slice(1)}/${uuidOf(spare.instanceId).slice(0, 8)}`;
+    return {
+      code,
+      cause: `"unique: ${name}" keeps a member off the agents of the others, and off ${spare.place.host}, which has the unused volume ${volume}`,
+      advice: {
+        text: 'Add an agent, or delete that volume if its data is no longer needed.',
+        commands: [sh`mesoctl volume show ${volume}`, sh`mesoctl volume delete ${volume}`],
+      },
+    };
+  }
   return {
     code,
     cause: `"unique: ${name}" keeps a member off the agents of the others, and ${cause}`,

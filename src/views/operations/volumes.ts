@@ -86,8 +86,11 @@ function volumesOfAgent({
 export function volumeInUseError(row: VolumeRow, user = 'a task'): MesoError {
   const { agentId, appId, isNamedByIndex, reference, state } = row;
   if (isNamedByIndex === true && state === 'in-use') {
-    const advice = 'To keep the other members running, drain its agent. To stop them all, scale the app to 0';
-    const suggestions = [sh`mesoctl agent drain ${agentId}`];
+    const [advice, action] =
+      row.obstacle === 'away'
+        ? [`${row.host} is not connected. Wait for it, or mark it gone if its machine is off for good`, 'gone']
+        : ['To keep the other members running, drain its agent. To stop them all, scale the app to 0', 'drain'];
+    const suggestions = [sh`mesoctl agent ${action} ${agentId}`];
     return new MesoError('REFUSED', `the volume ${reference} is in use by its member. ${advice}`, { suggestions });
   }
   const [project] = sharedVolumeIn({ appId })?.split(':') ?? [];

@@ -36,9 +36,14 @@ function catalogOf(volumes: readonly VolumeReport[], instances = 0) {
 }
 
 it('suggests stopping only the member whose volume is in use', () => {
-  const rows = toVolumeRows([volume('a', 0, { state: 'in-use' }), volume('b', undefined, { state: 'in-use' })]);
+  const rows = toVolumeRows([
+    volume('a', 0, { state: 'in-use' }),
+    volume('c', 1, { state: 'in-use', obstacle: 'away' }),
+    volume('b', undefined, { state: 'in-use' }),
+  ]);
   expect(rows.map((row) => volumeInUseError(row).suggestions)).toEqual([
     ['mesoctl agent drain S1'],
+    ['mesoctl agent gone S1'],
     ['mesoctl app scale db 0'],
   ]);
 });

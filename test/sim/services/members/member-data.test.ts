@@ -1,6 +1,7 @@
 /** The index of a member follows its data through moves, imports, backups and snapshot restores. */
 import { describe, expect, it } from 'vitest';
 import type { ServicesChange } from '../../../../src/services/core/protocol/protocol.js';
+import { assessmentOf } from '../../../../src/services/core/read/app-facts.js';
 import { findSurplusCopies, listBackupPlans } from '../../../../src/services/core/state/backup-jobs.js';
 import type { ApiRequest } from '../../../../src/services/http/api-request.js';
 import { collectVolumes } from '../../../../src/services/http/extension/volumes.js';
@@ -44,6 +45,10 @@ class DataScenario extends IndexScenario {
     return matchVolumes(await this.listRows(), reference).map(({ id }) => id);
   }
 
+  get verdict() {
+    return assessmentOf(this.view, this.view.apps.get(DB) ?? expect.unreachable(), this.world.unixMs).verdict;
+  }
+
   disconnect(agentId: string): void {
     this.world.cluster.loseAgent(agentId, 'unreachable');
     this.world.tellOf(agentId, { isAway: true });
@@ -65,6 +70,36 @@ it('moves an index with its data, and names only the new copy by it', async () =
   const names = (await db.listRows()).map(({ reference }) => reference);
   expect(names.sort()).toEqual(['shop/db/0', 'shop/db/1', 'shop/db/2', old].sort());
   for (const index of [0, 1, 2]) expect(await db.resolve(`db/${index}`)).toEqual([db.data[`db-${index}`]]);
+});
+
+it('names the agent that has yet to confirm the deletion of a member, and the command that ends the wait', () => {
+  const db = new DataScenario();
+  const { instanceId, place } = db.member(1);
+  (db.world.cluster.agents.get(place.agentId) ?? expect.unreachable()).standing = 'silent';
+  db.wipe(instanceId);
+  db.disconnect(place.agentId);
+  db.world.run(120);
+  expect(db.verdict.message).toMatch(/the volume of db-1 is being deleted/);
+  expect(db.verdict.try).toEqual(['mesoctl why app shop/db', `mesoctl agent gone ${place.host}`]);
+  db.world.markGone(place.agentId);
+  db.world.run(60);
+  expect(db.member(1).place.agentId).not.toBe(place.agentId);
+  expect(db.verdict.state).toBe('ok');
+});
+
+it('names the spare that keeps a replacement off the last agent', () => {
+  const db = new DataScenario();
+  db.change({ instances: 4 });
+  db.change({ instances: 3 });
+  const [lost, spare] = [db.member(2), db.member(3)];
+  db.world.markGone(lost.place.agentId);
+  db.rest();
+  db.wipe(lost.instanceId);
+  db.world.run(120);
+  expect(db.verdict.try).toContain(`mesoctl volume delete shop/db/${uuidOf(spare.instanceId).slice(0, 8)}`);
+  db.wipe(spare.instanceId);
+  db.world.run(60);
+  expect(db.members['db-2']?.agentId).toBe(spare.place.agentId);
 });
 
 it('restores a lost member on another agent while the others run, and never starts on its returning disk', () => {
