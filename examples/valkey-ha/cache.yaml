@@ -2,7 +2,7 @@
 kind: project
 name: cache
 volumes:
-  data: {size: 1G, per_instance: true}
+  data: { size: 1G, per_instance: true }
 services:
   valkey:
     build: valkey
@@ -11,7 +11,7 @@ services:
     env:
       MEMBER: valkey-{index}
       MEMBERS: valkey-0 valkey-1 valkey-2
-      VALKEYCLI_AUTH: {secret: cache/password}
-    ports: {valkey: 6379, sentinel: 26379}
-    volumes: {/data: data}
-    health: {cmd: ready.sh, interval: 2s}
+      VALKEYCLI_AUTH: { secret: cache/password }
+    ports: { valkey: 6379, sentinel: 26379 }
+    volumes: { /data: data }
+    health: { cmd: ready.sh, interval: 2s }

@@ -31,10 +31,10 @@ postgresql:
   pgpass: /tmp/pgpass
   use_unix_socket: true
   # By default, a new standby waits minutes for a checkpoint before it starts to copy.
-  basebackup: {checkpoint: fast}
+  basebackup: { checkpoint: fast }
   authentication:
-    superuser: {username: postgres}
-    replication: {username: replicator}
+    superuser: { username: postgres }
+    replication: { username: replicator }
   parameters:
     unix_socket_directories: /var/run/postgresql
   pg_hba:

@@ -1,6 +1,6 @@
 /** The names and limits of a service with `members`. Pure. */
+import { segmentsOf } from './app-id.js';
 import type { AppSpec } from './app-spec.js';
-import { serviceNameOf } from './network/scope.js';
 
 export const MAX_MEMBERS = 25;
 
@@ -15,10 +15,10 @@ export function parseMemberIndex(value: unknown): number | undefined {
 
 /** Returns the name of one member in its scope, such as "db-0". */
 export function memberNameOf(spec: Pick<AppSpec, 'id'>, index: number): string {
-  return `${serviceNameOf(spec)}-${index}`;
+  return `${segmentsOf(spec.id).at(-1)}-${index}`;
 }
 
 /** Returns the name that follows the leading member, such as "db-leader". */
 export function leaderNameOf(spec: Pick<AppSpec, 'id'>): string {
-  return `${serviceNameOf(spec)}-leader`;
+  return `${segmentsOf(spec.id).at(-1)}-leader`;
 }

@@ -46,13 +46,13 @@ it.each([
   'with a %s port of the task and a %s port of the agent, isAgentSilent is %s',
   async (task, agent, expected) => {
     const { signal } = new AbortController();
-  const [taskPort, agentPort] = [await portThatIs(task), await portThatIs(agent)];
-  vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
-  onTestFinished(() => void vi.useRealTimers());
-  const probing = probe(checkOf(taskPort), signal, '127.0.0.1', agentPort);
-  await Promise.all(attempts.splice(0));
-  await vi.advanceTimersByTimeAsync(2_000);
-  const result = await probing;
+    const [taskPort, agentPort] = [await portThatIs(task), await portThatIs(agent)];
+    vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
+    onTestFinished(() => void vi.useRealTimers());
+    const probing = probe(checkOf(taskPort), signal, '127.0.0.1', agentPort);
+    await Promise.all(attempts.splice(0));
+    await vi.advanceTimersByTimeAsync(2_000);
+    const result = await probing;
     expect([result.isGood, result.isAgentSilent]).toEqual([false, expected]);
   },
 );

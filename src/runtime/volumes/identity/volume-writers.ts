@@ -22,7 +22,10 @@ export class VolumeWriters {
   #raisedAtMs = 0;
 
   constructor(
-    private readonly identities: Pick<VolumeIdentities, 'flush' | 'recordFirstFiles' | 'recordLastWrite' | 'recordWrites'>,
+    private readonly identities: Pick<
+      VolumeIdentities,
+      'flush' | 'recordFirstFiles' | 'recordLastWrite' | 'recordWrites'
+    >,
     private readonly clock: Clock,
   ) {}
 
