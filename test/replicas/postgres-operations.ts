@@ -23,10 +23,11 @@ export async function releaseOnTwoAgents(shop: PostgresShop): Promise<string> {
   const { site } = shop;
   await site.must('agent deactivate', site.hostOf('a3'));
   expectSuccess(await shop.deploy(['--detach']));
-  const readyOf = async (app: string) => (await site.members(app)).filter(({ isReady }) => isReady);
+  // Patroni cannot become ready yet, because etcd reports its version only after all members have started once.
+  const runningOf = async (app: string) => (await site.members(app)).filter(({ isRunning }) => isRunning);
   for (const app of SERVICES) {
-    await site.cluster.until(`two members of ${app} are ready`, async () => (await readyOf(app)).length >= 2);
-    expect((await readyOf(app)).map(({ machine }) => machine).sort()).toEqual(['a1', 'a2']);
+    await site.cluster.until(`two members of ${app} run`, async () => (await runningOf(app)).length >= 2);
+    expect((await runningOf(app)).map(({ machine }) => machine).sort()).toEqual(['a1', 'a2']);
     expect((await site.run('why app', app)).stdout).toContain('unique');
   }
   await site.must('agent reactivate', site.hostOf('a3'));

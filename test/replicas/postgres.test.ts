@@ -101,6 +101,10 @@ describe.runIf(isLong)('PostgreSQL under Patroni, in rarer cases', TIMEOUT, () =
     await shop.site.must('project start shop');
     const tookMs = Date.now() - restoreMs;
     expect(await readMarks(shop, DB)).toEqual([0, 1, 2]);
+    // The example's README explains this step.
+    await shop.site.must(
+      'app exec shop/db -- patronictl -c /etc/patroni/patroni.yaml reinit shop db-0 db-1 db-2 --force',
+    );
     await shop.startClients();
     await untilReplicating(shop);
     const stored = new Set(await shop.storedRows('tuned'));
