@@ -27,6 +27,7 @@ type Copy = ReturnType<typeof copy>;
 function stateWith(copies: readonly Copy[]) {
   return {
     projects: new Map([['shop', [{ state: 'succeeded', plan: { spec: project() } }]]]),
+    restoreRecord: { holds: new Map() },
     reservations: {
       ofProject: () => copies,
       currentCopyOf: (volume: string) => copies.find(({ appId }) => appId === `/${volume}`),
