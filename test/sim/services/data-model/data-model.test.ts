@@ -224,6 +224,15 @@ const SEQUENCES: Readonly<Record<string, readonly (Step | string)[]>> = {
     'app scale shop/db 1',
     'app pause shop/db',
   ],
+  'names the volume of a switch whose consent a snapshot restore has forgotten': [
+    deploy({ isPerInstance: true }),
+    'snapshot',
+    deploy({}),
+    { do: 'project deploy --accept-data-risk', edit: { volume: 'other' } },
+    'snapshot restore',
+    'project deploy --prune',
+    deploy({ volume: 'data' }),
+  ],
   'restores no further instance for a move whose target was lost': [
     deploy({ isPerInstance: true, hasWal: true }),
     'volume backup shop',

@@ -124,6 +124,7 @@ export class Oracle {
   readonly #deleted = new Set<string>();
   /** The newest copies at the time of the last snapshot. */
   #inSnapshot: readonly Directory[] = [];
+  #mountedInSnapshot = '';
   /** The copies that became the newest between a snapshot and its restore. */
   readonly #forgotten = new Set<Directory>();
   /** The first rows of data whose forgotten copy was deleted, which chooses the older copy. */
@@ -271,9 +272,19 @@ export class Oracle {
 
   snapshotSaved(): void {
     this.#inSnapshot = this.#datasets.map(({ directory }) => directory);
+    this.#mountedInSnapshot = this.#mountedVolumes();
+  }
+
+  #mountedVolumes(): string {
+    return [...this.#remembered]
+      .map((key) => `${key} ${this.#choices.get(key)?.[0]}`)
+      .sort()
+      .join();
   }
 
   snapshotRestored(): void {
+    // The restore forgets the consent to a later switch, so deploying the current file again is a first switch.
+    if (this.#mountedVolumes() !== this.#mountedInSnapshot) this.#hasSwitched = true;
     this.definitionsLost();
     this.#hasRestoredSnapshot = true;
     // If the masters' snapshot is as old as the disk, nothing remembers the newer data.
