@@ -38,7 +38,12 @@ export function findMissingMember(
     ({ instanceId }) =>
       !leaving.some(({ id }) => id === instanceId) && !isKnownReady(view, instances.get(instanceId), now),
   );
-  if (missing === undefined) return members.length < spec.instances ? 'a member without an agent' : undefined;
+  if (missing === undefined) {
+    if (members.length >= spec.instances) return undefined;
+    let index = 0;
+    while (members.some(({ memberIndex }) => memberIndex === index)) index++;
+    return `${memberNameOf(spec, index)}, which has no agent,`;
+  }
   const { memberIndex, place } = missing;
   return `${memberIndex === undefined ? 'the member' : memberNameOf(spec, memberIndex)} on ${place.host}`;
 }

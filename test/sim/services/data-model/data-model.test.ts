@@ -233,6 +233,14 @@ const SEQUENCES: Readonly<Record<string, readonly (Step | string)[]>> = {
     'project deploy --prune',
     deploy({ volume: 'data' }),
   ],
+  'mounts a restored volume again after the service has run on the other one alone': [
+    deploy({ hasWal: true, isPerInstance: true }),
+    'volume backup shop',
+    'project stop shop',
+    { do: 'volume restore shop --replace', pick: 2, interruptAfter: 4 },
+    deploy({ hasWal: false }),
+    deploy({ hasWal: true }),
+  ],
   'restores no further instance for a move whose target was lost': [
     deploy({ isPerInstance: true, hasWal: true }),
     'volume backup shop',

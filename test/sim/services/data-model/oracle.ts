@@ -547,7 +547,14 @@ export class Oracle {
             'starts on one backup',
             `${service} has started with ${volume} restored, but not ${other}`,
           );
-      this.#partlyRestored.delete(directory);
+      // A volume that has been restored and then used without the others has moved on from their backup.
+      if (this.#partlyRestored.delete(directory))
+        for (const [other, backup] of this.#partlyRestored)
+          if (!start.mounts.some((one) => one.directory === other))
+            this.#partlyRestored.set(
+              other,
+              backup.filter((one) => one.volume !== volume),
+            );
       if (volume === HOST_PATH) this.#checkHost(start);
       else Object.assign(this.#findDataset(start, mount), { directory, rows: [...found, start.row] });
     }

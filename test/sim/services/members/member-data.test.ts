@@ -1,5 +1,6 @@
 /** The index of a member follows its data through moves, imports, backups and snapshot restores. */
 import { describe, expect, it } from 'vitest';
+import { findMissingMember } from '../../../../src/services/core/decisions/missing-member.js';
 import type { ServicesChange } from '../../../../src/services/core/protocol/protocol.js';
 import { assessmentOf } from '../../../../src/services/core/read/app-facts.js';
 import { findSurplusCopies, listBackupPlans } from '../../../../src/services/core/state/backup-jobs.js';
@@ -97,6 +98,9 @@ it('names the spare that keeps a replacement off the last agent', () => {
   db.wipe(lost.instanceId);
   db.world.run(120);
   expect(db.verdict.try).toContain(`mesoctl volume delete shop/db/${uuidOf(spare.instanceId).slice(0, 8)}`);
+  const leaving = [...db.view.instancesOf(DB).values()].filter(({ id }) => id === db.member(0).instanceId);
+  const app = db.view.apps.get(DB) ?? expect.unreachable();
+  expect(findMissingMember(db.view, app, leaving, db.world.unixMs)).toMatch(/^db-2, which has no agent/);
   db.wipe(spare.instanceId);
   db.world.run(60);
   expect(db.members['db-2']?.agentId).toBe(spare.place.agentId);
