@@ -8,5 +8,6 @@ export const EXAMPLE = 'examples/postgres-ha';
 export function install(): Promise<string> {
   return installDebianRoot(
     packagesOf(['etcd', 'patroni'].map((name) => join(projectRoot, EXAMPLE, name, 'Containerfile'))),
+    'trixie',
   );
 }

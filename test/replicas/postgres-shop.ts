@@ -29,7 +29,7 @@ export class PostgresShop {
   /** Starts the cluster, and sets the secrets. Call `site.stop` even if this rejects. */
   async start(backupSettings?: string): Promise<void> {
     const { site } = this;
-    await Promise.all([site.start(), site.addBaseImage('docker.io/library/debian:bookworm-slim', await install())]);
+    await Promise.all([site.start(), site.addBaseImage('docker.io/library/debian:trixie-slim', await install())]);
     await this.setSecrets(backupSettings);
   }
 

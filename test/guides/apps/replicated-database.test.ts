@@ -29,7 +29,7 @@ const PROGRAMS = {
   patroni: server('patroni', 8008, 'readiness'),
 };
 
-const BASE_IMAGE = 'debian:bookworm-slim';
+const BASE_IMAGE = 'debian:trixie-slim';
 
 const HELPERS = {
   // Makes the member on this machine the primary.
