@@ -182,9 +182,9 @@ export class MultihostCluster {
   }
 
   /** Starts one more agent. It has the attribute `node:NAME`, but no image and no resolver. */
-  async addAgent(name: string, args: readonly string[] = []): Promise<void> {
+  async addAgent(name: string, args: readonly string[] = [], joinToken?: string): Promise<void> {
     this.network.add(name);
-    const token = (await this.#asRoot('token', 'create', '--join', 'agent')).stdout.trim();
+    const token = joinToken ?? (await this.#asRoot('token', 'create', '--join', 'agent')).stdout.trim();
     const masters = this.masters.map((master) => `${this.network.ipOf(master)}:${PORTS.master}`).join(',');
     await this.site.startAgent(name, ['--token', token, '--attributes', `node:${name}`, ...args], masters);
   }

@@ -58,7 +58,9 @@ export class ReplicaSite {
 
   /** Adds a machine that has only an agent. */
   async addMachine(name: string): Promise<void> {
-    await this.cluster.addAgent(name, ['--resources', RESOURCES]);
+    // The first master, on which the harness would create the token, may be the lost machine.
+    const token = (await this.must('token create --join agent')).trim();
+    await this.cluster.addAgent(name, ['--resources', RESOURCES], token);
     this.#machines.push(name);
   }
 
