@@ -98,10 +98,12 @@ describe.runIf(isLong)('PostgreSQL under Patroni, in rarer cases', TIMEOUT, () =
     expectSuccess(await shop.deploy(['--no-start']));
     const restoreMs = Date.now();
     await shop.site.must('volume restore shop');
-    await shop.site.must('project start shop');
+    // The example's README explains these steps.
+    await shop.site.must('project start shop --detach');
+    await shop.primaryMachine();
+    await shop.site.cluster.until('all members run', async () => (await shop.taskIds()).length === 6);
     const tookMs = Date.now() - restoreMs;
     expect(await readMarks(shop, DB)).toEqual([0, 1, 2]);
-    // The example's README explains this step.
     await shop.site.must(
       'app exec shop/db -- patronictl -c /etc/patroni/patroni.yaml reinit shop db-0 db-1 db-2 --force',
     );
