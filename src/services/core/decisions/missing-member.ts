@@ -5,6 +5,7 @@ import type { App } from '../../records/apps.js';
 import type { Instance } from '../../records/instances.js';
 import { memberNameOf } from '../../spec/members.js';
 import type { ServicesView } from '../model/view.js';
+import { lowestUnusedIndex } from '../state/member-indexes.js';
 import { agentBlockingReason } from '../state/reservation-index.js';
 import { isReservationRetained, reservationUseOf } from '../state/reservation-states.js';
 
@@ -40,9 +41,7 @@ export function findMissingMember(
   );
   if (missing === undefined) {
     if (members.length >= spec.instances) return undefined;
-    let index = 0;
-    while (members.some(({ memberIndex }) => memberIndex === index)) index++;
-    return `${memberNameOf(spec, index)}, which has no agent,`;
+    return `${memberNameOf(spec, lowestUnusedIndex(members))}, which has no agent,`;
   }
   const { memberIndex, place } = missing;
   return `${memberIndex === undefined ? 'the member' : memberNameOf(spec, memberIndex)} on ${place.host}`;

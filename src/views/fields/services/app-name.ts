@@ -5,7 +5,6 @@ import { workloadName } from '../../../base/text/format.js';
 import { findNearest } from '../../../base/text/nearest.js';
 import { sh } from '../../../base/text/shell-word.js';
 import type { AppReport } from '../../../services/api/reports.js';
-import { uuidOf } from '../../../services/records/instance-id.js';
 import { absoluteId } from '../../../services/spec/app-id.js';
 import { memberNameOf, parseMemberIndex } from '../../../services/spec/members.js';
 
@@ -90,7 +89,7 @@ export function resolveMemberIndex({ id, instances = [], spec }: AppReport, inst
   const index = spec.hasMembers && parseMemberIndex(instance);
   if (index === undefined) return instance;
   const found = instances.find(({ member }) => member === memberNameOf(spec, index));
-  if (found !== undefined) return uuidOf(found.id);
+  if (found !== undefined) return instanceUuid(found.id);
   const name = workloadName(id);
   throw new MesoError('NOT_FOUND', `${name} has no member ${index}`, { suggestions: [sh`mesoctl app show ${name}`] });
 }

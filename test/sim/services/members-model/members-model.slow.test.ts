@@ -15,7 +15,7 @@ const SEEDS = Number(process.env.MESOCTL_SEEDS ?? 0);
 const CPU_BUDGET_MS = 10_000;
 const SOAK_MS = isLong ? soakDurationMs('1h') : 0;
 const MAX_FAILURES = 10;
-/** A run without a given number of seeds goes on until it has covered everything, but at most for this many. */
+/** Without MESOCTL_SEEDS, the test continues until it has covered every required situation, for at most this many seeds. */
 const COVERAGE_SEEDS = 3000;
 
 it('keeps the invariants of members for many seeds', { timeout: SOAK_MS + SEEDS * 1000 + 900_000 }, async (test) => {
