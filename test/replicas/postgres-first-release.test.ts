@@ -1,11 +1,11 @@
 /** First releases of examples/postgres-ha that do not go smoothly. Only the long form runs them. */
-import { afterAll, beforeAll, describe } from 'vitest';
-import { isLong } from '../harness/long.js';
+import { afterAll, beforeAll } from 'vitest';
 import { createSteps } from '../harness/steps.js';
+import { describeLong } from './long-suite.js';
 import { correctFirstRelease, releaseOnTwoAgents } from './postgres-operations.js';
 import { PostgresShop, TIMEOUT } from './postgres-shop.js';
 
-describe.runIf(isLong)('the first release of PostgreSQL under Patroni', TIMEOUT, () => {
+describeLong('the first release of PostgreSQL under Patroni', () => {
   const step = createSteps();
   let shop: PostgresShop;
 

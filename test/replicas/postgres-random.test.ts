@@ -2,10 +2,11 @@
  * examples/postgres-ha meets random faults, one at a time. It must keep every acknowledged row, and recover from each fault
  * without a command. Only the long form runs this.
  */
-import { afterAll, beforeAll, describe, test } from 'vitest';
+import { afterAll, beforeAll, test } from 'vitest';
 import { seededRandom } from '../../src/base/random.js';
-import { isLong, soakDurationMs } from '../harness/long.js';
+import { soakDurationMs } from '../harness/long.js';
 import { testSeed } from '../harness/seed.js';
+import { describeLong } from './long-suite.js';
 import { cutPower, drain, hideFromMasters, isolate, release, untilReplicating } from './postgres-faults.js';
 import { releaseFirst } from './postgres-operations.js';
 import { PostgresShop, TIMEOUT } from './postgres-shop.js';
@@ -18,7 +19,7 @@ const PARTITION_MS = [5_000, 15_000, 25_000, 45_000];
 type Fault = (shop: PostgresShop, machine: string, durationMs: number) => Promise<string>;
 const FAULTS: Readonly<Record<string, Fault>> = { cutPower, isolate, hideFromMasters, drain, release };
 
-describe.runIf(isLong)('PostgreSQL under Patroni', () => {
+describeLong('PostgreSQL under Patroni', () => {
   let shop: PostgresShop;
 
   beforeAll(async () => {

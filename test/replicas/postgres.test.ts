@@ -4,6 +4,7 @@ import { CLIENTS } from '../failover/network.js';
 import { isLong } from '../harness/long.js';
 import { type S3Server, startS3Server } from '../harness/s3-server.js';
 import { createSteps } from '../harness/steps.js';
+import { describeLong } from './long-suite.js';
 import { cutPower, drain, hideFromMasters, isolate, release, untilReplicating } from './postgres-faults.js';
 import {
   drainPastDeadline,
@@ -58,7 +59,7 @@ describe('PostgreSQL under Patroni', TIMEOUT, () => {
   step("a drain of the primary's machine moves the leader", async () => drain(shop, await shop.primaryMachine()));
 });
 
-describe.runIf(isLong)('PostgreSQL under Patroni, in rarer cases', TIMEOUT, () => {
+describeLong('PostgreSQL under Patroni, in rarer cases', () => {
   step('a standby takes over while the primary is isolated for two minutes', async () =>
     isolate(shop, await shop.primaryMachine(), 120_000),
   );
