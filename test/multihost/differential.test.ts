@@ -27,6 +27,14 @@ interface Case {
 const SLOW = { timeout: 900_000 };
 const psql = (query: string) => `psql -XAt -h 127.0.0.1 -U postgres -c '${query}'`;
 const lines = (...all: readonly string[]) => all.join('\n');
+/**
+ * RabbitMQ confirms a declaration before Mnesia has written the transaction's outcome, and a crash in between aborts
+ * it. The queue is durable once that outcome follows it in the log, or once the log has been merged into the table.
+ */
+const QUEUE_IS_COMMITTED = lines(
+  'cd $(dirname /data/mnesia/*/schema.DAT)',
+  "grep -q orders rabbit_durable_queue.DC? || tr -cd a-z <LATEST.LOG | grep -q 'orders.*committed'",
+);
 
 let cluster: MultihostCluster;
 let engine: DockerEngine;
@@ -43,6 +51,7 @@ const CASES: Readonly<Record<string, Case>> = {
       await project.exec('broker', 'amqp-declare-queue -d -q orders; amqp-publish -p -r orders -b first-order');
       // The client does not wait for a confirmation.
       await project.eventually('broker', 'grep -rq first-order /data/mnesia');
+      await project.eventually('broker', QUEUE_IS_COMMITTED);
       await project.crash('broker');
       return { message: await project.exec('broker', 'amqp-get -q orders') };
     },
