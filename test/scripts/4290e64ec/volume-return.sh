@@ -1,5 +1,6 @@
 #!/bin/bash
 # Pages projects, "Plans" and "Rollback", and volumes: a deployment may change volumes, and a rollback needs consent.
+# Cluster: own
 . "$LIBRARY"
 
 # deploy VOLUME
