@@ -215,7 +215,10 @@ step('an unprotected spool that empties, and an index that alternates between vo
   await run('mesoctl project deploy -f blue.yaml');
   expect(await inIndexer('ls /spool; cat /index/starts')).toBe('blue\nblue\n');
   expect(JSON.stringify(await listProblems())).not.toContain('data-lost');
-  await run('mesoctl project stop search');
+  // Without `protect: false`, the index that the service has left gets a warning.
+  await adviceFor('search', 'writes-left-behind');
+  await run('mesoctl volume dismiss search:green', 'mesoctl project stop search');
+  await expectResolved('writes-left-behind');
 });
 
 /** Moves the database to a new, empty volume on purpose, and returns the rows that it has acknowledged there. */
