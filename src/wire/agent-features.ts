@@ -74,7 +74,15 @@ const FEATURES = {
   'backup-reads': { mustBeReported: true, use: 'listing and restoring backups in the web UI' },
 } as const satisfies Record<string, FeatureRow>;
 
-export type AgentFeature = keyof typeof FEATURES;
+/** The agent has a file for the node service of this CSI plugin. The plugin itself may be down. */
+type CsiPluginFeature = `csi/${string}`;
+const CSI_PLUGIN: FeatureRow = {
+  mustBeReported: true,
+  use: 'volumes of that CSI plugin',
+  remedy: "add the plugin's file to its --csi-plugin-config-dir and restart it",
+};
+
+export type AgentFeature = keyof typeof FEATURES | CsiPluginFeature;
 /** A feature is present (true), absent (false) or unknown (undefined). Equal sets from the wire are one object. */
 export type AgentFeatures = { readonly [Name in AgentFeature]?: boolean | undefined };
 
@@ -83,10 +91,29 @@ const MAX_INTERNED = 1_000;
 const interned = new Map<string, AgentFeatures>();
 const apiFields = new WeakMap<AgentFeatures, Partial<api.Agent>>();
 
-function intern(stateOf: (name: AgentFeature, row: FeatureRow) => boolean | undefined): AgentFeatures {
-  const states = ROWS.map(([name, row]) => stateOf(name, row));
+function isCsiPluginFeature(name: string): name is CsiPluginFeature {
+  return name.startsWith('csi/');
+}
+
+/** Returns the fixed rows, followed by a row for each CSI plugin among `names`. */
+function rowsWith(names: readonly string[]): readonly (readonly [AgentFeature, FeatureRow])[] {
+  return [...ROWS, ...names.filter(isCsiPluginFeature).map((name) => [name, CSI_PLUGIN] as const)];
+}
+
+/** The name may come from a newer release. */
+function rowOf(name: AgentFeature): FeatureRow {
+  return isCsiPluginFeature(name) ? CSI_PLUGIN : (FEATURES[name] ?? {});
+}
+
+function intern(
+  stateOf: (name: AgentFeature, row: FeatureRow) => boolean | undefined,
+  reported: readonly string[] = [],
+): AgentFeatures {
+  const rows = rowsWith(reported);
+  const states = rows.map(([name, row]) => stateOf(name, row));
   if (interned.size >= MAX_INTERNED) interned.clear();
-  return getOrInsert(interned, states.join(), () => Object.fromEntries(ROWS.map(([name], i) => [name, states[i]])));
+  const key = [...states, ...reported.filter(isCsiPluginFeature)].join();
+  return getOrInsert(interned, key, () => Object.fromEntries(rows.map(([name], i) => [name, states[i]])));
 }
 
 /** The features of an agent that has not registered with the current leader. */
@@ -105,7 +132,7 @@ function read(message: Partial<link.Register> | api.Agent, source: 'api' | 'link
     if (field === 'platform') return message.platform === name || undefined;
     if (field !== undefined) return Boolean(Reflect.get(message, field));
     return message.missing_features?.includes(name) ? false : message.features?.includes(name) || undefined;
-  });
+  }, message.features);
 }
 
 export function featuresOfRegistration(message: Partial<link.Register>): AgentFeatures {
@@ -122,6 +149,14 @@ export function featuresOfIsolation(isolation: readonly string[]): AgentFeatures
   return Object.fromEntries(rows.map(([name]) => [name, isolation.includes(name)]));
 }
 
+export function csiPluginFeature(plugin: string): AgentFeature {
+  return `csi/${plugin}`;
+}
+
+export function featuresOfCsiPlugins(plugins: readonly string[]): AgentFeatures {
+  return Object.fromEntries(plugins.map((plugin) => [csiPluginFeature(plugin), true]));
+}
+
 /** Returns a feature without which the agent's tasks cannot connect to private ports. */
 export function findMissingForPrivatePorts(features: AgentFeatures | undefined): AgentFeature | undefined {
   return (['private-ports', 'nftables/private-ports', 'ipv4'] as const).find((name) => features?.[name] === false);
@@ -133,20 +168,20 @@ export function architectureOf(features: AgentFeatures | undefined): AgentFeatur
 
 export function lacksFeature(features: AgentFeatures | undefined, name: AgentFeature): boolean {
   if (features === undefined || features === UNKNOWN_FEATURES) return false;
-  const { mustBeReported = false }: FeatureRow = FEATURES[name];
+  const { mustBeReported = false } = rowOf(name);
   return features[name] === undefined ? mustBeReported : !features[name];
 }
 
 /** Lists the features that are known to be present, or known to be absent. */
 export function listFeatures(features: AgentFeatures, isPresent: boolean): AgentFeature[] {
-  return ROWS.flatMap(([name]) => (features[name] === isPresent ? name : []));
+  return rowsWith(Object.keys(features)).flatMap(([name]) => (features[name] === isPresent ? name : []));
 }
 
 /** The first row of a field decides its value. The caller sets the fields that carry more than a boolean. */
 function write(features: AgentFeatures, target: 'api' | 'link'): object {
   const flags: Record<string, true | undefined> = {};
   const lists: Pick<api.Agent, 'features' | 'missing_features'> = {};
-  for (const [name, { link: legacy, [target]: field }] of ROWS) {
+  for (const [name, { link: legacy, [target]: field }] of rowsWith(Object.keys(features))) {
     const list = features[name] ? 'features' : 'missing_features';
     if (legacy === undefined && features[name] !== undefined) lists[list] = [...(lists[list] ?? []), name];
     if (
@@ -167,13 +202,13 @@ export function toApiAgentFields(features: AgentFeatures): Partial<api.Agent> {
   return getOrInsert(apiFields, features, () => write(features, 'api'));
 }
 
-/** Returns a phrase such as "cgroups/mem (for limits.mem)". The name may come from a newer release. */
+/** Returns a phrase such as "cgroups/mem (for limits.mem)". */
 export function describeFeature(name: AgentFeature): string {
-  const { use }: FeatureRow = FEATURES[name] ?? {};
+  const { use } = rowOf(name);
   return use === undefined ? name : `${name} (for ${use})`;
 }
 
 export function describeFeatureRemedy(name: AgentFeature): string {
-  const { remedy = 'upgrade it' }: FeatureRow = FEATURES[name] ?? {};
+  const { remedy = 'upgrade it' } = rowOf(name);
   return `An agent lacks the feature ${describeFeature(name)}: ${remedy}.`;
 }

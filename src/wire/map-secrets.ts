@@ -59,8 +59,26 @@ function inVolume(volume: mesos.Volume, replace: Replace): mesos.Volume {
   const secret =
     source?.secret &&
     replace(source.secret, { field: 'container.volumes.source.secret', isIgnored: source.type !== 'SECRET' });
-  if (image === volume.image && secret === source?.secret) return volume;
-  return { ...volume, image, ...(source === undefined ? {} : { source: { ...source, secret } }) };
+  const csi_volume = source?.csi_volume && inCsiVolume(source.csi_volume, source.type !== 'CSI_VOLUME', replace);
+  if (image === volume.image && secret === source?.secret && csi_volume === source?.csi_volume) return volume;
+  return { ...volume, image, ...(source && { source: { ...source, secret, ...(csi_volume && { csi_volume }) } }) };
+}
+
+function inCsiVolume(
+  volume: mesos.Volume_Source_CSIVolume,
+  isIgnored: boolean,
+  replace: Replace,
+): mesos.Volume_Source_CSIVolume {
+  let provisioning = volume.static_provisioning;
+  if (provisioning === undefined) return volume;
+  for (const name of ['node_stage_secrets', 'node_publish_secrets'] as const) {
+    const use = { field: `container.volumes.source.csi_volume.static_provisioning.${name}`, isIgnored };
+    const before: [string, mesos.Secret][] = Object.entries(provisioning[name] ?? {});
+    const after = before.map(([key, secret]) => [key, replace(secret, use)] as const);
+    if (after.some(([, secret], index) => secret !== before[index]?.[1]))
+      provisioning = { ...provisioning, [name]: Object.fromEntries(after) };
+  }
+  return provisioning === volume.static_provisioning ? volume : { ...volume, static_provisioning: provisioning };
 }
 
 function inImage(image: mesos.Image | undefined, field: string, replace: Replace): mesos.Image | undefined {

@@ -37,11 +37,19 @@ function validateSource(source: mesos.Volume_Source): string | undefined {
     case 'SECRET':
       return validateMember(source.secret, 'secret') ?? (source.secret && validateSecret(source.secret));
     case 'CSI_VOLUME':
-      return validateMember(source.csi_volume, 'csi_volume');
+      return validateMember(source.csi_volume, 'csi_volume') ?? (source.csi_volume && validateCsi(source.csi_volume));
     case 'UNKNOWN':
     case undefined:
       return "'source.type' must be set to a known type";
   }
+}
+
+function validateCsi({ static_provisioning: volume }: mesos.Volume_Source_CSIVolume): string | undefined {
+  if (volume === undefined) return "'source.csi_volume.static_provisioning' must be set, and name an existing volume";
+  if (volume.volume_capability.block !== undefined)
+    return "block access to a CSI volume is not supported: set 'volume_capability.mount' instead of 'block'";
+  const secrets = [volume.node_stage_secrets, volume.node_publish_secrets].flatMap((map) => Object.values(map ?? {}));
+  return secrets.map(validateSecret).find(Boolean);
 }
 
 function validateMember(member: object | undefined, name: string): string | undefined {

@@ -11,6 +11,7 @@ import type { Caller } from '../../../src/security/caller.js';
 import { createApprover } from '../../../src/security/rules/create-approver.js';
 import type * as link from '../../../src/wire/gen/mesoctl-link.js';
 import type * as mesos from '../../../src/wire/gen/mesos.js';
+import { csiContainer } from '../../harness/csi-messages.js';
 import { CoreHarness, FRAMEWORK_ID, frameworkInfo, runTasks, taskInfo } from './core-harness.js';
 
 const approver = createApprover({ hasAccounts: true });
@@ -74,6 +75,14 @@ it('an executor can launch root-equivalent containers only if it runs as root', 
   }
 });
 
+it('a nested container gets a CSI volume only if its caller may run as root', () => {
+  const refused = Array(2).fill(expect.stringContaining('CSI volume, which needs the permission to run as root'));
+  expect(launch('www', operator('www'), csiContainer())).toEqual(refused);
+  expect(launch('www', executor, csiContainer())).toEqual(refused);
+  expect(launch('www', operator('www', 'root'), csiContainer())).toEqual(TAKEN);
+  expect(launch('root', executor, csiContainer())).toEqual(TAKEN);
+});
+
 it('a nested container gets only the driver volumes that the masters have granted, unless the account is unbound', () => {
   const withVolume = (name: string): mesos.ContainerInfo => ({
     type: 'MESOS',
@@ -102,6 +111,8 @@ it('refuses standalone and nested containers as root if the master has --no-root
         ?.message;
     expect(launchAs('root')).toContain('--no-root-submissions');
     expect(launchAs('www')).toBeUndefined();
+    const withVolume = { container_id, command: { value: 'id', user: 'www' }, container: csiContainer() };
+    expect(authorizeContainerLaunch(asked, agent.core.view, 'container', withVolume)?.message).toContain('CSI volume');
   }
 });
 

@@ -11,6 +11,7 @@ import { dockerSemanticsLabels } from '../../../src/wire/docker-semantics.js';
 import type * as master from '../../../src/wire/gen/master.js';
 import type * as mesos from '../../../src/wire/gen/mesos.js';
 import { CLI_LAUNCH_LABEL_KEY } from '../../../src/wire/launch-label.js';
+import { csiContainer } from '../../harness/csi-messages.js';
 import { reserve } from '../offers/operation-messages.js';
 import { type FakeScheduler, taskInfo } from './support/fake-scheduler.js';
 import { Harness, resource } from './support/harness.js';
@@ -313,6 +314,7 @@ describe('a task with an image', () => {
     const harness = new Harness({ approver, allocator: realAllocator() });
     const agent = harness.agent({ resources: [resource('cpus', 4), resource('mem', 4096)] });
     agent.hasDockerSemantics = more.isAgentOld !== true;
+    agent.features = ['csi/disks'];
     agent.register();
     const scheduler = harness.scheduler({
       role: 'web',
@@ -340,6 +342,11 @@ describe('a task with an image', () => {
   it.each(RESTRICTIONS)('keeps its ordinary host user, and gets no Docker Engine, under %s', (_flag, restriction) => {
     expect(launch({ ...restriction, parameters: [{ key: 'user', value: 'root' }] })).toBe('www');
     expect(launch({ ...restriction, container: ENGINE })).toContain('may not run tasks as root');
+  });
+
+  it.each(RESTRICTIONS)('gets a CSI volume, except under %s', (_flag, restriction) => {
+    expect(launch({ container: csiContainer(), frameworkLabel: 'other' })).toBe('www');
+    expect(launch({ ...restriction, container: csiContainer() })).toContain('as root, and a CSI volume');
   });
 
   it("gets its account's user where the login name of task launch is not allowed", () => {

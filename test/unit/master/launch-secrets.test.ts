@@ -4,7 +4,8 @@ import { describe, expect, it, vi } from 'vitest';
 import { NO_SECRETS, noSecretForRole, type Secrets } from '../../../src/daemon/master/core/secrets.js';
 import { fileModesLabels } from '../../../src/wire/file-modes.js';
 import type * as mesos from '../../../src/wire/gen/mesos.js';
-import { commandWithSecrets, secretReference, secretVolume } from '../../harness/secret-messages.js';
+import { csiContainer } from '../../harness/csi-messages.js';
+import { commandWithSecrets, secretReference, secretValue, secretVolume } from '../../harness/secret-messages.js';
 import { taskInfo } from './support/fake-scheduler.js';
 import { cpusMem, Harness, resource } from './support/harness.js';
 
@@ -43,6 +44,7 @@ function setUp({ role = 'web', supportsSecrets = true } = {}) {
   const harness = new Harness({ secrets });
   const agent = harness.agent({ resources: cpusMem(64, 65_536).concat(resource('disk', 100)) });
   agent.supportsSecrets = supportsSecrets;
+  agent.features = ['csi/disks'];
   agent.register();
   const scheduler = harness.scheduler({ role });
   scheduler.subscribe();
@@ -51,6 +53,7 @@ function setUp({ role = 'web', supportsSecrets = true } = {}) {
   const tasksOf = (all: readonly Fields[]) => all.map((fields, i) => taskInfo(offer, `t${i}`, fields));
   const result = () => ({ runs: agent.received('run_tasks'), updates: scheduler.updates });
   return {
+    recordOf: (id: string) => harness.core.view.frameworks.get(scheduler.id)?.tasks.get(id)?.message,
     launch(...all: readonly Fields[]) {
       scheduler.launch(offer, ...tasksOf(all));
       return result();
@@ -91,6 +94,11 @@ describe.each<[string, (name: string) => Fields]>([
     (name) => ({ container: { type: 'DOCKER', docker: { image: 'i' }, mesos: { image: imageOf(name) } } }),
   ],
   ['a custom executor', executorOf],
+  ['a CSI stage call', (name) => ({ container: csiContainer({ node_stage_secrets: { k: secretReference(name) } }) })],
+  [
+    'a CSI publish call',
+    (name) => ({ container: csiContainer({ node_publish_secrets: { k: secretReference(name) } }) }),
+  ],
 ])('a secret reference in %s', (_where, fieldsOf) => {
   it('stays in the task, and its value is sent next to it', () => {
     const [run] = setUp().launch(fieldsOf('db')).runs;
@@ -184,6 +192,36 @@ describe('a launch with secrets', () => {
     expect(setUp({ supportsSecrets: false }).launch({ labels }).updates).toMatchObject([
       refusal('too old for file modes'),
     ]);
+  });
+});
+
+describe('a launch with a CSI volume', () => {
+  const access_mode = { mode: 'SINGLE_NODE_WRITER' } as const;
+  const source = { type: 'CSI_VOLUME', csi_volume: { plugin_name: 'disks' } } as const;
+
+  it.each<[string, mesos.ContainerInfo]>([
+    ["static_provisioning' must be set", { type: 'MESOS', volumes: [{ container_path: 'd', mode: 'RW', source }] }],
+    ["set 'volume_capability.mount'", csiContainer({ volume_capability: { block: {}, access_mode } })],
+    ["must have 'reference'", csiContainer({ node_publish_secrets: { k: { type: 'REFERENCE' } } })],
+    ['has no CSI plugin', csiContainer({}, 'other')],
+  ])('is refused in a task, an executor and a group with "%s"', (message, container) => {
+    const executor = { ...executorOf('db').executor, executor_id: { value: 'e' }, container };
+    for (const fields of [{ container }, { command: undefined, executor }])
+      expect(setUp().launch(fields)).toMatchObject({ runs: [], updates: [refusal(message)] });
+    expect(setUp().launchGroup({ container })).toMatchObject({
+      runs: [],
+      updates: [refusal(message, 'REASON_TASK_GROUP_INVALID')],
+    });
+  });
+
+  it('sends inline secrets to the agent, and records the task without their values', () => {
+    const cluster = setUp();
+    const secrets = { node_stage_secrets: { a: secretValue('x') }, node_publish_secrets: { b: secretValue('y') } };
+    const [run] = cluster.launch({ container: csiContainer(secrets) }).runs;
+    expect(run?.tasks?.[0]?.container).toEqual(csiContainer(secrets));
+    expect(cluster.recordOf('t0')?.container).toEqual(
+      csiContainer({ node_stage_secrets: { a: { type: 'VALUE' } }, node_publish_secrets: { b: { type: 'VALUE' } } }),
+    );
   });
 });
 

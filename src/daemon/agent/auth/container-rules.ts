@@ -14,6 +14,7 @@ import { findTeamViolation, needsOfNestedContainer, needsOfSession } from '../..
 import { SECRET_OWNER_LABEL } from '../../../security/secrets/job-tie.js';
 import { isBuiltInFrameworkId } from '../../../wire/app-reservations.js';
 import { isBackupTask } from '../../../wire/backup-task.js';
+import { hasCsiVolume } from '../../../wire/csi-volumes.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
 import { isDockerEngineContainer } from '../../../wire/system-container.js';
 import { labelValue } from '../../../wire/usage.js';
@@ -45,6 +46,11 @@ const ROOT_FORBIDDEN = reject(
 const ENGINE_FORBIDDEN = reject(
   'forbidden',
   'Cannot launch a Docker Engine container, because its image may run as root and the masters run with --no-root-submissions. Use container type MESOS',
+);
+
+const CSI_FORBIDDEN = reject(
+  'forbidden',
+  'Cannot launch a container with a CSI volume, which needs the permission to run as root. Remove the volume, or ask an administrator',
 );
 
 const BACKUP_FORBIDDEN = reject(
@@ -150,6 +156,7 @@ export function authorizeContainerLaunch(
     );
     if (violation !== undefined) return reject('forbidden', violation);
   }
+  if (hasCsiVolume(container) && !mayUseCsiVolumes(auth, view, what, object)) return CSI_FORBIDDEN;
   if (rootEquivalenceReason(container) !== undefined && !mayBeRoot(auth, object?.value)) return FORBIDDEN;
   if (!mayUseDriverVolumes(auth, view, container)) return DRIVER_VOLUME_FORBIDDEN;
   const user = hostUserOf(command?.user, userScope) ?? object?.value;
@@ -190,6 +197,18 @@ function mayUseDriverVolumes(
   const executor = claims && view.frameworks.get(claims.frameworkId)?.executors.get(claims.executorId);
   const granted = [executor, ...(executor?.tasks.values() ?? [])].flatMap((owner) => namesIn(owner?.info?.container));
   return namesIn(container).every((name) => granted.includes(name));
+}
+
+/** Whether the caller could launch the same container as root. `parent` is undefined for a standalone container. */
+function mayUseCsiVolumes(
+  auth: AuthorizationContext,
+  { forbidsRoot }: AgentView,
+  what: 'container' | 'container_session',
+  parent: ActionObject | undefined,
+): boolean {
+  if (forbidsRoot === true || !mayBeRoot(auth, parent?.value)) return false;
+  const action = parent === undefined ? 'launch_standalone_containers' : (`launch_nested_${what}s_as_user` as const);
+  return auth.approves(action, { ...parent, value: 'root', users: undefined });
 }
 
 /** Returns the host user to authorize, or undefined to use the parent container's user. */

@@ -13,6 +13,7 @@ import { type NormalizedTask, normalizeExecutor } from '../validation/normalizat
 import type { AcceptCallContext } from './accept-scope.js';
 import { validateAgentSupport } from './docker-semantics.js';
 import { authorizeTask, recordExecutorIfNew, recordLaunchedTask, refuseForImages, refuseTask } from './launch.js';
+import { validateCsiPlugins } from './launch-csi.js';
 import { resolveLaunchSecrets } from './launch-secrets.js';
 import { teamOfLaunch, validateTeamPorts, withTeamDefaults, withTeamMemoryLimit } from './launch-teams.js';
 import { withRequestedUser } from './requested-user.js';
@@ -57,6 +58,7 @@ export function launchGroup(scope: AcceptCallContext, operation: mesos.Offer_Ope
   const error =
     validateGroupLaunch(scope, tasks, executor) ??
     validateTeamPorts(scope, tasks, executor) ??
+    validateCsiPlugins(scope, [executor, ...tasks.map(({ info }) => info)]) ??
     tasks.map((task) => validateAgentSupport(scope, task.info) ?? validateScopeLabel(agent, task.info)).find(Boolean);
   if (error !== undefined) {
     refuseAll(error);

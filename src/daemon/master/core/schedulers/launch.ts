@@ -8,6 +8,7 @@ import type { ResourceEntry } from '../../../../offers/resources/resource-kind.j
 import { Resources } from '../../../../offers/resources/resources.js';
 import { enforcedTimeLimitMs } from '../../../../wire/claims.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
+import { secretConsumerOf } from '../../../../wire/secret-references.js';
 import { validateClusterImages, withPinnedClusterImage } from '../cluster-images.js';
 import { listDriverVolumeUses } from '../driver-volumes.js';
 import { sendToAgent } from '../events/agent.js';
@@ -27,6 +28,7 @@ import type { NormalizedTask } from '../validation/normalization.js';
 import { validateLaunch } from '../validation/task.js';
 import type { AcceptCallContext } from './accept-scope.js';
 import { validateAgentSupport, withDefaultHostUser } from './docker-semantics.js';
+import { validateCsiPlugins } from './launch-csi.js';
 import { resolveLaunchSecrets } from './launch-secrets.js';
 import {
   authorizeTeamPolicy,
@@ -85,6 +87,7 @@ function launchTask(scope: AcceptCallContext, prepared: NormalizedTask): void {
   const error =
     validateLaunch(scope, prepared) ??
     validateAgentSupport(scope, task) ??
+    validateCsiPlugins(scope, [secretConsumerOf(task, task.executor)]) ??
     validateScopeLabel(agent, task) ??
     validateTeamPorts(scope, [prepared], task.executor);
   if (error !== undefined) {

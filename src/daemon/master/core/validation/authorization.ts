@@ -7,6 +7,7 @@ import { type Caller, isServicesCaller, rightsKey, SERVICES_PRINCIPAL } from '..
 import { FULL_VISIBILITY_ACTIONS, type MesosActionName } from '../../../../security/rules/actions.js';
 import { type ActionObject, ALLOW_ALL_APPROVER, type Approver } from '../../../../security/rules/approver.js';
 import { mayActAsRoot } from '../../../../security/rules/root-user.js';
+import { hasCsiVolume } from '../../../../wire/csi-volumes.js';
 import { parseDockerSemantics } from '../../../../wire/docker-semantics.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
 import { isCliLaunchFramework } from '../../../../wire/launch-label.js';
@@ -145,7 +146,8 @@ export function authorizeLaunch(
   // The services process is exempt: it checks apps on submission, and apps stored by an earlier release must keep
   // running.
   const needsRoot =
-    !isServicesCaller(caller) && [task.container, task.executor?.container].some(isDockerEngineContainer);
+    !isServicesCaller(caller) &&
+    [task.container, task.executor?.container].some((one) => isDockerEngineContainer(one) || hasCsiVolume(one));
   const privilege = (needsRoot ? mayRunAsRoot(approver, caller, info, role) : mayActAsRoot(caller))
     ? undefined
     : (rootEquivalenceReason(task.container) ?? rootEquivalenceReason(task.executor?.container));
