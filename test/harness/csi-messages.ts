@@ -9,3 +9,10 @@ export function csiContainer(
   const csi_volume = { plugin_name, static_provisioning: { volume_id: 'v', volume_capability, ...fields } };
   return { type: 'MESOS', volumes: [{ container_path: 'd', mode: 'RW', source: { type: 'CSI_VOLUME', csi_volume } }] };
 }
+
+/** Returns the `container` of a Marathon app with the CSI volume "orders". */
+export function csiAppContainer(accessMode = 'SINGLE_NODE_WRITER', mode = 'RW', options: object = {}) {
+  const capability = { accessMode, accessType: 'mount' };
+  const external = { name: 'orders', provider: 'csi', options: { pluginName: 'disks', capability, ...options } };
+  return { type: 'MESOS', volumes: [{ containerPath: 'data', mode, external }] };
+}

@@ -21,6 +21,7 @@ import type { CallerDefaults, TeamDefaults } from '../spec/account-defaults.js';
 import type { AppSpec } from '../spec/app-spec.js';
 import { hasDockerSemantics, hostUsersOf, isResidentApp } from '../spec/app-traits.js';
 import type { SharedVolumeMount } from '../spec/common-spec.js';
+import { usesCsiVolumes } from '../spec/csi-volume.js';
 import { dockerEngineOnlyFields, mayUseDockerEngine } from '../spec/images/docker-requirements.js';
 import { gainsCapabilities, type ImageWorkload, ROOT_USER } from '../spec/images/image-semantics.js';
 import type { RunSpec } from '../spec/job-spec.js';
@@ -206,6 +207,8 @@ export class Permissions {
       return `${this.#name} may not run tasks as root, which Docker engine containers and linuxInfo require`;
     if (gainsCapabilities(workload) && !mayActAsRoot(this.caller))
       return `${this.#name} may not run tasks as root, which capabilities beyond the default set require. Remove them from "cap_add"`;
+    if (usesCsiVolumes(workload) && (!mayActAsRoot(this.caller) || this.#whyNotAsUsers({ role, user: ROOT_USER })))
+      return `${this.#name} may not run tasks as root, which CSI volumes require. Remove the volume, or ask an administrator`;
     if (engineKeys.length > 0 && !mayUseDockerEngine(workload))
       return `Cannot use ${engineKeys.join(' and ')} with host user ${workload.hostUser}: containers of a Docker engine need "hostUser": "root" and the permission to run tasks as root`;
     return isResidentApp(workload) ? this.whyNotCreateVolumes(role) : undefined;

@@ -2,9 +2,10 @@
  * Derives the agent features that a task needs. A feature of the host is required only if the agent would refuse the
  * launch without it (`runtime/validation/support.ts`), and not if it would ignore the setting. Pure.
  */
-import { type AgentFeature, listFeatures } from '../../wire/agent-features.js';
+import { type AgentFeature, featuresOfCsiPlugins, listFeatures } from '../../wire/agent-features.js';
 import type { TaskTemplate } from '../spec/app-spec.js';
 import { isPrivatePort } from '../spec/app-traits.js';
+import { csiPluginsOf, usesCsiVolumes } from '../spec/csi-volume.js';
 import { imagesOf } from '../spec/image-digests.js';
 import {
   dockerEngineOnlyFields,
@@ -34,9 +35,10 @@ export function requiredFeatures(spec: TaskTemplate, hasEngine: boolean): readon
     'cgroups/cpu': isBuiltIn && limits.some(({ cpus }) => Number.isFinite(cpus)),
     'cgroups/mem': isBuiltIn && limits.some(({ mem }) => Number.isFinite(mem)),
     'namespaces/pid': isBuiltIn && imagesOf(spec).length > 0,
-    'namespaces/mnt': isBuiltIn && needsMounts(spec),
+    'namespaces/mnt': isBuiltIn && (needsMounts(spec) || usesCsiVolumes(spec)),
     'nftables/private-ports':
       isBuiltIn && spec.container?.portMappings?.some((port) => isPrivatePort(port) && port.hostPort !== undefined),
+    ...featuresOfCsiPlugins(csiPluginsOf(spec)),
   };
   return listFeatures(needs, true);
 }

@@ -8,6 +8,7 @@ import { hostConstraintsOf, isAgentOnlyConstraint, valueMeetsConstraint } from '
 import type { AppSpec } from '../spec/app-spec.js';
 import { dataHostPathsOf, persistentVolumesOf, startsNewFirst } from '../spec/app-traits.js';
 import { isDeepEqual } from '../spec/configuration.js';
+import { csiOptionsOf } from '../spec/csi-volume.js';
 import type { JobSpec } from '../spec/job-spec.js';
 import { holdsData, listMounts, type Mount } from '../spec/mounts.js';
 import type { PlannedApp, PlannedObject } from './plan-state.js';
@@ -155,13 +156,14 @@ function dataMountsOf(spec: AppSpec | JobSpec): readonly DataMount[] {
   const lasting = listMounts(spec).map((mount): DataMount => {
     const { container, isWritable, kind, name, path, subpath = '' } = mount;
     const volume = task.container?.volumes.findLast((one) => one.containerPath === path);
+    const external = volume && 'external' in volume ? volume.external : undefined;
     return {
       path: trim(container === undefined ? path : `${container}:${path}`),
       kind: kind === 'own volume' || kind === 'shared volume' ? 'volume' : kind,
       source: trim(kind === 'own volume' ? `${nameOf(spec.id)}:${name}${subpath}` : name),
       holdsData: holdsData(mount),
       isWritable,
-      driver: volume && 'external' in volume ? volume.external.options['dvdi/driver'] : undefined,
+      driver: external && (csiOptionsOf(external)?.pluginName ?? external.options['dvdi/driver']),
       mount,
     };
   });

@@ -80,6 +80,8 @@ export class DriverVolumeGate {
 
 function volumesOf(spec: AppSpec | null | undefined): Volumes {
   return (spec?.container?.volumes ?? []).flatMap((volume) =>
-    spec && 'external' in volume ? { name: volume.external.name, role: spec.role } : [],
+    spec && 'external' in volume && volume.external.provider !== 'csi'
+      ? { name: volume.external.name, role: spec.role }
+      : [],
   );
 }

@@ -197,6 +197,7 @@ export interface ExternalVolume {
   readonly provider: string;
   readonly size?: number | undefined;
   readonly shared?: boolean | undefined;
+  /** The options of the provider `csi` have other types. Read those with `csiOptionsOf`. */
   readonly options: Readonly<Record<string, string>>;
 }
 

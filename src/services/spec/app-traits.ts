@@ -10,6 +10,7 @@ import type {
   RolloutSpec,
   TaskTemplate,
 } from './app-spec.js';
+import { type CsiOptions, csiOptionsOf } from './csi-volume.js';
 
 const MIN_CPUS = 0.001;
 
@@ -46,13 +47,25 @@ export interface DriverVolume {
   readonly protect: boolean | undefined;
   /** True if tasks on different agents are meant to mount the volume together, or get separate volumes of that name. */
   readonly allowsWriters: boolean;
+  /** The access mode of a CSI volume, which decides `protect`. Undefined for a volume of a Docker volume driver. */
+  readonly accessMode?: CsiOptions['capability']['accessMode'];
 }
 
-/** Returns the driver volumes to which the app's tasks can write. */
+/**
+ * Returns the driver volumes and CSI volumes to which the app's tasks can write. A read-only mount of a CSI volume for a
+ * single node is included, because it also excludes every other agent.
+ */
 export function writtenDriverVolumesOf({ container, volumeProtection }: AppSpec): readonly DriverVolume[] {
-  return (container?.volumes ?? []).flatMap((volume) => {
-    if (!('external' in volume) || volume.mode !== 'RW') return [];
+  return (container?.volumes ?? []).flatMap((volume): DriverVolume | [] => {
+    if (!('external' in volume)) return [];
     const { name, options, shared } = volume.external;
+    const csi = csiOptionsOf(volume.external);
+    if (volume.mode !== 'RW' && !csi?.capability.accessMode.startsWith('SINGLE_NODE')) return [];
+    if (csi !== undefined) {
+      const { accessMode } = csi.capability;
+      const allowsWriters = accessMode === 'MULTI_NODE_MULTI_WRITER';
+      return { id: `csi/${csi.pluginName}/${name}`, name, protect: !allowsWriters, allowsWriters, accessMode };
+    }
     const [driver, protect] = [options['dvdi/driver'], volumeProtection?.[name]];
     return { id: `${driver}/${name}`, name, protect, allowsWriters: shared === true || driver === 'local' };
   });
@@ -65,7 +78,7 @@ export function singleWriterVolumesOf(spec: AppSpec): readonly DriverVolume[] {
 }
 
 function writesProtectedDriverVolume(spec: AppSpec): boolean {
-  return spec.volumeProtection !== undefined && writtenDriverVolumesOf(spec).some(({ protect }) => protect === true);
+  return writtenDriverVolumesOf(spec).some(({ protect }) => protect === true);
 }
 
 /** Whether a drain, a rollout, a restart and a lost agent must all end the app's task before they start another. */

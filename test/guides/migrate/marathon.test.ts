@@ -12,7 +12,8 @@ const WEB = {
   labels: { HAPROXY_GROUP: 'external', HAPROXY_0_VHOST: 'shop.example.com' },
 };
 const WORKER = { ...SMALL, id: '/shop/worker', cmd: 'sleep 86400' };
-const CSI_VOLUME = { containerPath: 'data', mode: 'RW', external: { name: 'v', provider: 'csi', options: {} } };
+const BLOCK = { pluginName: 'disks', capability: { accessMode: 'SINGLE_NODE_WRITER', accessType: 'block' } };
+const CSI_VOLUME = { containerPath: 'data', mode: 'RW', external: { name: 'v', provider: 'csi', options: BLOCK } };
 const ARCHIVE = { ...WORKER, id: '/shop/archive', container: { type: 'MESOS', volumes: [CSI_VOLUME] } };
 
 testGuide('migrate/marathon.md', {

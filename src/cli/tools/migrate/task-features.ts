@@ -3,9 +3,11 @@
  */
 import { isRejection } from '../../../base/rejection.js';
 import { hasGpus } from '../../../runtime/validation/support.js';
+import { csiVolumesOf } from '../../../wire/csi-volumes.js';
 import * as mesos from '../../../wire/gen/mesos.js';
 import { decodeJsonValue } from '../../../wire/json/json.js';
 import type { MessageType } from '../../../wire/schema.js';
+import { listSecretReferences } from '../../../wire/secret-references.js';
 import { checkTaskSupport, findTaskRefusal, type TaskSupportResult, withoutIgnoredTaskFields } from './task-support.js';
 import { isolationArgs } from './translate-flags.js';
 
@@ -191,9 +193,7 @@ function usesOfContainer(written: unknown, isInGroup: boolean): readonly Feature
       ? []
       : [toFeatureUse(nameOfImage(own.image), checkPart({ mesos: own }), secretHint(own.image.docker?.config))]),
     ...volumes.map((volume) =>
-      withoutEngine(
-        toFeatureUse(nameOfVolume(volume), checkPart({ volumes: [volume] }), secretHint(volume.source?.secret)),
-      ),
+      withoutEngine(toFeatureUse(nameOfVolume(volume), checkPart({ volumes: [volume] }), volumeHint(volume))),
     ),
     ...named.map((network) => useOfNetwork(network, checkPart({ network_infos: [network] }))),
     ...(named.length < networks.length && type !== 'DOCKER'
@@ -210,8 +210,18 @@ function usesOfContainer(written: unknown, isInGroup: boolean): readonly Feature
   ];
 }
 
+function volumeHint(volume: mesos.Volume): string | undefined {
+  const container: mesos.ContainerInfo = { type: 'MESOS', volumes: [volume] };
+  const [csi] = csiVolumesOf(container);
+  const hints = [
+    csi && `the plugin ${csi.plugin_name} as a system service, with its file in the agents' --csi-plugin-config-dir`,
+    secretHint(listSecretReferences({ container })[0]),
+  ];
+  return hints.filter(Boolean).join('; ') || undefined;
+}
+
 /** Mesos resolves references with a module, whose values do not move to the new cluster. */
-function secretHint(secret: mesos.Secret | undefined): string | undefined {
+function secretHint(secret: Pick<mesos.Secret, 'reference'> | undefined): string | undefined {
   return secret?.reference === undefined ? undefined : 'each referenced secret, created with mesoctl secret set';
 }
 

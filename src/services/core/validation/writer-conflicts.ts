@@ -25,6 +25,8 @@ export function findWriterConflict(view: ServicesView, changes: readonly AppChan
       )?.spec;
       if (other === undefined) continue;
       const name = other.role === spec.role ? other.id : 'an app of another role';
+      if (own.accessMode !== undefined)
+        return `cannot deploy ${spec.id}: ${name} also uses the CSI volume ${own.name}, and its access mode forbids a second task. First stop that app, and wait until its task has ended`;
       return `cannot deploy ${spec.id}: the volume ${own.name} is protected, and ${name} also writes to it. Mount it read-only in one of them, or first stop that app and wait until its task has ended`;
     }
   return undefined;

@@ -3,10 +3,14 @@
  * settings.
  */
 
+import { mapValues } from '../../../base/map-values.js';
 import { translateCapabilityParameters } from '../../../wire/docker-capabilities.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
 import type { AppNetwork, AppVolume, ExternalVolume, PortMapping, TaskTemplate } from '../../spec/app-spec.js';
 import { isOnHostNetwork } from '../../spec/app-traits.js';
+import { type CsiOptions, csiOptionsOf } from '../../spec/csi-volume.js';
+import type { SecretVersions } from '../../spec/secrets/secret-references.js';
+import { buildSecretReference } from '../../spec/secrets/secret-volumes.js';
 import { sandboxMountOf } from '../../spec/shared-volumes.js';
 import { buildDockerRunParameters } from './task-image.js';
 import type { TaskPort } from './task-ports.js';
@@ -19,6 +23,7 @@ interface ContainerContext {
   readonly taskId: string;
   readonly ports: readonly TaskPort[];
   readonly hasEngine: boolean;
+  readonly secretVersions?: SecretVersions | undefined;
 }
 
 /**
@@ -27,7 +32,7 @@ interface ContainerContext {
  */
 export function buildContainerInfo(
   spec: TaskTemplate,
-  { hasEngine, ports, taskId }: ContainerContext,
+  { hasEngine, ports, secretVersions, taskId }: ContainerContext,
 ): mesos.ContainerInfo | undefined {
   const { container, tty } = spec;
   const shared = (spec.sharedVolumes ?? []).flatMap(({ containerPath, mode, volume }) => {
@@ -36,7 +41,7 @@ export function buildContainerInfo(
   });
   if (container === undefined && shared.length === 0 && isOnHostNetwork(spec) && tty !== true) return undefined;
   // Persistent volumes are passed as resources instead. `task-info.ts` adds the secret volumes.
-  const volumes = [...shared, ...(container?.volumes ?? [])].flatMap(volumeOf);
+  const volumes = [...shared, ...(container?.volumes ?? [])].flatMap((one) => volumeOf(one, secretVersions));
   const common: Partial<mesos.ContainerInfo> = {
     ...(volumes.length === 0 ? {} : { volumes }),
     ...(tty === true ? { tty_info: {} } : {}),
@@ -109,16 +114,35 @@ function mappingsOf({ hostPort, ownPort, protocols }: TaskPort): mesos.NetworkIn
   return protocols.map((protocol) => ({ host_port: hostPort, container_port: ownPort, protocol }));
 }
 
-function volumeOf(volume: AppVolume): mesos.Volume | [] {
+function volumeOf(volume: AppVolume, versions: SecretVersions | undefined): mesos.Volume | [] {
   const { containerPath: container_path } = volume;
   if ('hostPath' in volume) return { container_path, host_path: volume.hostPath, mode: volume.mode };
-  if ('external' in volume)
-    return {
-      container_path,
-      mode: volume.mode,
-      source: { type: 'DOCKER_VOLUME', docker_volume: driverVolume(volume.external) },
-    };
-  return [];
+  if (!('external' in volume)) return [];
+  const { external, mode } = volume;
+  const csi = csiOptionsOf(external);
+  const source: mesos.Volume_Source =
+    csi === undefined
+      ? { type: 'DOCKER_VOLUME', docker_volume: driverVolume(external) }
+      : { type: 'CSI_VOLUME', csi_volume: csiVolume(external.name, csi, versions) };
+  return { container_path, mode, source };
+}
+
+function csiVolume(id: string, options: CsiOptions, versions?: SecretVersions): mesos.Volume_Source_CSIVolume {
+  const { accessMode, fsType, mountFlags } = options.capability;
+  const referTo = (name: string) => buildSecretReference({ secrets: {} }, name, versions);
+  return {
+    plugin_name: options.pluginName,
+    static_provisioning: {
+      volume_id: id,
+      volume_capability: {
+        mount: { fs_type: fsType || undefined, mount_flags: mountFlags?.slice() },
+        access_mode: { mode: accessMode },
+      },
+      node_stage_secrets: mapValues(options.nodeStageSecret ?? {}, referTo),
+      node_publish_secrets: mapValues(options.nodePublishSecret ?? {}, referTo),
+      volume_context: { ...options.volumeContext },
+    },
+  };
 }
 
 function driverVolume({ name, options, size }: ExternalVolume): mesos.Volume_Source_DockerVolume {

@@ -65,7 +65,7 @@ export function buildTaskInfo(order: TaskBuildInput): mesos.TaskInfo {
   const image = buildImageLaunchSettings(spec, order, taskId, isJob);
   const pinned = withPinnedImage(spec, demand.imageDigests);
   const container = withSecretsAndFiles(
-    buildContainerInfo(pinned, { taskId, ports, hasEngine: image.usesEngine }),
+    buildContainerInfo(pinned, { taskId, ports, hasEngine: image.usesEngine, secretVersions }),
     pinned,
     secretVersions,
   );

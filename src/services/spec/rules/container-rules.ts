@@ -1,6 +1,7 @@
 /** Validates containers and their volumes. Pure. */
 import type { AppContainer, AppSpec, AppVolume, ExternalVolume } from '../app-spec.js';
 import type { PersistentVolume } from '../common-spec.js';
+import { csiOptionsOf, usesCsiVolumes } from '../csi-volume.js';
 import type { FieldError, FieldPath } from '../spec-errors.js';
 import { validateConstraint } from './constraint-rules.js';
 
@@ -12,6 +13,8 @@ export function* validateContainer({ container, gpus }: AppSpec): Iterable<Field
     yield { at, why: 'a container of type DOCKER needs "docker" with an image' };
   if (type === 'DOCKER' && gpus > 0)
     yield { at: ['gpus'], why: 'containers of type DOCKER do not support GPUs: use type MESOS' };
+  if (type === 'DOCKER' && usesCsiVolumes({ container }))
+    yield { at: [...at, 'type'], why: 'containers of type DOCKER do not support CSI volumes: use type MESOS' };
   if (type === 'MESOS' && docker?.privileged === true)
     yield { at: [...at, 'docker', 'privileged'], why: 'containers of type MESOS cannot be privileged' };
   yield* validateLinuxInfo(container);
@@ -26,15 +29,23 @@ function* validateVolume(volume: AppVolume, at: FieldPath): Iterable<FieldError>
     yield* validatePersistentVolume(volume.persistent, [...at, 'persistent']);
   } else if ('external' in volume) {
     yield* validateExternalVolume(volume.external, [...at, 'external']);
+    const { accessMode, accessType } = csiOptionsOf(volume.external)?.capability ?? {};
+    if (accessType === 'block')
+      yield {
+        at: [...at, 'external', 'options', 'capability', 'accessType'],
+        why: 'block access to a CSI volume is not supported: use "mount"',
+      };
+    if (volume.mode === 'RW' && accessMode?.endsWith('READER_ONLY'))
+      yield { at: [...at, 'mode'], why: `a CSI volume with the access mode ${accessMode} must have mode RO` };
   } else if ('hostPath' in volume && volume.hostPath === '') {
     yield { at, why: 'a host volume needs "hostPath", a path on the agent' };
   }
 }
 
-/** Validates an external volume. Agents support only Docker volume drivers. */
 function* validateExternalVolume({ options, provider }: ExternalVolume, at: FieldPath): Iterable<FieldError> {
+  if (provider === 'csi') return;
   if (provider !== 'dvdi')
-    yield { at: [...at, 'provider'], why: `unsupported volume provider "${provider}": use "dvdi"` };
+    yield { at: [...at, 'provider'], why: `unsupported volume provider "${provider}": use "dvdi" or "csi"` };
   else if ((options['dvdi/driver'] ?? '') === '')
     yield { at: [...at, 'options'], why: 'must include "dvdi/driver", the name of the volume driver' };
 }

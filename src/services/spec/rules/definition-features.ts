@@ -6,6 +6,7 @@
 import { labelOfJob } from '../../../wire/job-label.js';
 import type { AppSpec } from '../app-spec.js';
 import { hasPrivatePorts } from '../app-traits.js';
+import { usesCsiVolumes } from '../csi-volume.js';
 import { APP_FIELDS, type Field, fieldsWith, JOB_FIELDS, RUN_FIELDS } from '../fields.js';
 import { hasBuiltInSettings } from '../images/docker-requirements.js';
 import { INSTANCE_PLACEHOLDER, imageOptionsOfParameters } from '../images/image-options.js';
@@ -78,6 +79,7 @@ const ORDERED_FEATURES: readonly DefinitionFeature[] = [
     level: 7,
     isUsedByJob: ({ env }, job) => ENV_FILE_VARIABLE in env || labelOfJob(job) !== undefined,
   },
+  { name: 'CSI volumes', level: 8, isUsedBy: usesCsiVolumes },
 ];
 const DEFINITION_FEATURES = [...new Set<DefinitionFeature>([...ORDERED_FEATURES, ...FIELD_FEATURES])];
 

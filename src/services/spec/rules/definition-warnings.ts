@@ -198,7 +198,10 @@ function* volumeWarnings({ container }: AppDraft, { allAgents, instances }: AppS
         at: [...at, 'containerPath'],
         why: 'without an image, this file must already exist on the agent: use a relative path',
       };
-    if (external !== undefined && (external.shared !== undefined || instances > 1 || allAgents === true))
+    if (external?.provider === 'csi') {
+      for (const key of ['shared', 'size'] as const)
+        if (external[key] !== undefined) yield { at: [...at, 'external', key], why: 'ignored for a CSI volume' };
+    } else if (external !== undefined && (external.shared !== undefined || instances > 1 || allAgents === true))
       yield {
         at: [...at, 'external', 'shared'],
         why: 'not enforced: only the volume driver can stop two tasks from using the same volume',

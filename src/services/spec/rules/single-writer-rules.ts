@@ -10,11 +10,15 @@ export function* validateSingleWriter(app: AppSpec): Iterable<FieldError> {
   if (volume === undefined) return;
   const conflict = (at: FieldPath, setting: string, fix: string): FieldError => ({
     at,
-    why: `${setting} would give the protected volume ${volume.name} a second writer: ${fix}, or set "protect: false"`,
+    why:
+      volume.accessMode === undefined
+        ? `${setting} would give the protected volume ${volume.name} a second writer: ${fix}, or set "protect: false"`
+        : `${setting} would let two tasks use the CSI volume ${volume.name}, which its access mode ${volume.accessMode} forbids: ${fix}`,
   });
   const { maximumOverCapacity, minimumHealthCapacity } = app.upgradeStrategy;
+  const readOnly = volume.accessMode?.startsWith('SINGLE_NODE') ? '' : ', mount the volume read-only';
   if (app.instances > 1 || app.allAgents === true)
-    yield conflict(['instances'], 'more than one instance', 'run one, mount the volume read-only');
+    yield conflict(['instances'], 'more than one instance', `run one${readOnly}`);
   if (maximumOverCapacity > 0 || minimumHealthCapacity === 1) {
     const at = ['upgradeStrategy', maximumOverCapacity > 0 ? 'maximumOverCapacity' : 'minimumHealthCapacity'];
     const setting = 'an update that starts the new task first';

@@ -4,8 +4,9 @@
  */
 import { z } from 'zod';
 import { ID_SEGMENT_PATTERN, INVALID_JOB_ID_MESSAGE, MAX_APP_ID_LENGTH } from '../app-id.js';
+import { CSI_ACCESS_MODES } from '../csi-volume.js';
 import { SpecErrors } from '../spec-errors.js';
-import { count, nonEmptyText, parseWithSchema, text } from './schema.js';
+import { count, nonEmptyText, parseWithSchema, stringMap, text, typoCheckingSchemaFactory } from './schema.js';
 
 export const MAX_SHARED_MOUNTS = 500;
 export const jobId = text.max(MAX_APP_ID_LENGTH).regex(ID_SEGMENT_PATTERN, INVALID_JOB_ID_MESSAGE);
@@ -19,7 +20,25 @@ export const podMemberName = text
 const part = (shape: z.ZodRawShape) => z.object(shape).optional();
 const list = (shape: z.ZodRawShape) => z.array(z.object(shape)).optional();
 const docker = part({ image: text });
-const volumes = list({ containerPath: nonEmptyText, external: part({ name: nonEmptyText }) });
+const csiOptions = typoCheckingSchemaFactory.fields({
+  pluginName: nonEmptyText,
+  capability: typoCheckingSchemaFactory.fields({
+    accessMode: z.enum(CSI_ACCESS_MODES),
+    accessType: z.enum(['block', 'mount']),
+    fsType: text.optional(),
+    mountFlags: z.array(text).optional(),
+  }),
+  nodeStageSecret: stringMap.optional(),
+  nodePublishSecret: stringMap.optional(),
+  volumeContext: stringMap.optional(),
+});
+/** Only the provider `csi` has a schema for its options. */
+const external = z.preprocess(
+  (given: { provider?: string } | undefined) =>
+    given?.provider === 'csi' ? given : given && { ...given, options: undefined },
+  part({ name: nonEmptyText, options: csiOptions.optional() }),
+);
+const volumes = list({ containerPath: nonEmptyText, external: external.optional() });
 const probe = part({ endpoint: podMemberName, path: podPath.optional() });
 const tmpfs = z.record(text, part({ sizeBytes: count.optional() })).optional();
 const sharedVolumes = z.array(z.unknown()).max(MAX_SHARED_MOUNTS).optional();

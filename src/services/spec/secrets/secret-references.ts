@@ -1,6 +1,7 @@
 /** Finds the secrets that an app, a pod or a job uses. Pure. */
 import type { AppSpec } from '../app-spec.js';
 import type { FileMap } from '../common-spec.js';
+import { csiOptionsOf } from '../csi-volume.js';
 import type { FieldPath } from '../spec-errors.js';
 import { hasFiles } from './file-map.js';
 
@@ -11,7 +12,7 @@ export type SpecWithSecrets = Pick<AppSpec, 'container' | 'env' | 'files' | 'pod
 };
 
 export interface SecretField {
-  /** `extension` stands for `files` and a job's `pull_secret`, which need no declaration in `secrets`. */
+  /** `extension` stands for `files`, CSI volumes and a job's `pull_secret`, which need no declaration in `secrets`. */
   readonly kind: 'variable' | 'volume' | 'pullConfig' | 'extension';
   /** The value of the field: a key of `secrets`, or otherwise the source itself. */
   readonly key: string;
@@ -36,8 +37,15 @@ export function secretReferencesOf(spec: SpecWithSecrets): readonly SecretField[
   addEach('extension', files, 'files');
   add('extension', pullSecret, 'pull_secret');
   add('pullConfig', container?.docker?.pullConfig?.secret, 'container', 'docker', 'pullConfig');
-  for (const [i, volume] of (container?.volumes ?? []).entries())
-    if ('secret' in volume) add('volume', volume.secret, ...(id === undefined ? [] : ['container']), 'volumes', i);
+  for (const [i, volume] of (container?.volumes ?? []).entries()) {
+    const at = [...(id === undefined ? [] : ['container']), 'volumes', i];
+    if ('secret' in volume) add('volume', volume.secret, ...at);
+    // A job is refused if it has an external volume, so the types of its options are not checked.
+    const csi = id !== undefined && 'external' in volume ? csiOptionsOf(volume.external) : undefined;
+    for (const field of ['nodeStageSecret', 'nodePublishSecret'] as const)
+      for (const [name, source] of Object.entries(csi?.[field] ?? {}))
+        uses.push({ kind: 'extension', key: source, source, at: [...at, 'external', 'options', field, name] });
+  }
   for (const [i, { secret }] of (pod?.volumes ?? []).entries()) add('volume', secret, 'volumes', i);
   for (const [i, own] of (pod?.containers ?? []).entries()) {
     addEach('variable', own.environment, 'containers', i, 'environment');

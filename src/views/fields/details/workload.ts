@@ -6,6 +6,7 @@ import type { AppReport } from '../../../services/api/reports.js';
 import { printPlacement } from '../../../services/formats/native/placement.js';
 import type { AppSpec, AppVolume } from '../../../services/spec/app-spec.js';
 import { effectiveKillGraceSeconds } from '../../../services/spec/app-traits.js';
+import { csiOptionsOf } from '../../../services/spec/csi-volume.js';
 import { type SpecWithSecrets, secretSourceOf } from '../../../services/spec/secrets/secret-references.js';
 import { codeSpan, type DetailSection, type FieldEntry, linkSpan, tableSection } from './details.js';
 
@@ -63,7 +64,9 @@ export function mountSection(spec: Workload): DetailSection {
   const sourceOf = (volume: AppVolume) => {
     if ('secret' in volume) return `secret ${secretSourceOf(spec, volume.secret)}`;
     if ('persistent' in volume) return `persistent volume, ${formatMegabytes(volume.persistent.size)}`;
-    return 'external' in volume ? `external volume ${volume.external.name}` : codeSpan(volume.hostPath);
+    if (!('external' in volume)) return codeSpan(volume.hostPath);
+    const [{ name }, csi] = [volume.external, csiOptionsOf(volume.external)];
+    return csi ? `CSI volume ${name} of ${csi.pluginName}, ${csi.capability.accessMode}` : `external volume ${name}`;
   };
   const rows = (spec.container?.volumes ?? []).map((volume) => [
     codeSpan(volume.containerPath),

@@ -3,6 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { assertPresent } from '../../../../src/base/assert.js';
 import { generateSymptoms } from '../../../../src/services/core/read/symptoms.js';
 import { explainAppState } from '../../../../src/views/explain/explain-app.js';
+import { csiAppContainer } from '../../../harness/csi-messages.js';
 import type { Task } from '../operator/live-cluster.js';
 import { AgentCluster, MINUTE } from './agent-cluster.js';
 
@@ -96,6 +97,32 @@ const REPLACEMENTS: readonly [string, Step][] = [
   ['a takeover', (cluster) => cluster.takeOver()],
   ['a kill and a takeover', (cluster) => Promise.resolve(kill(cluster)).then(() => cluster.takeOver())],
 ];
+
+describe('a CSI volume', () => {
+  const keysOf = (accessMode: string) => ({ volumes: undefined, marathon: { container: csiAppContainer(accessMode) } });
+  const keys = keysOf('SINGLE_NODE_WRITER');
+
+  it('has one writer during an update, and until its unreachable agent is marked gone', async () => {
+    const cluster = await WriterCluster.deployed(undefined, keys);
+    await cluster.deploy({ ...keys, env: { BUILD: '2' } });
+    cluster.advance(3 * MINUTE);
+    const old = cluster.partition();
+    await kill(cluster);
+    cluster.advance(20 * MINUTE);
+    expect([old.build, cluster.tasks]).toEqual([2, [old]]);
+    expect(cluster.why.first_step).toContain(`mesoctl agent gone ${old.agent}`);
+    cluster.remove(old.agent);
+    cluster.advance(3 * MINUTE);
+    expect([cluster.maxTasks, cluster.readyOf(ID)]).toEqual([1, 1]);
+  });
+
+  it('gets a replacement for an unreachable task if its access mode allows several writers', async () => {
+    const cluster = await WriterCluster.deployed(undefined, keysOf('MULTI_NODE_MULTI_WRITER'));
+    cluster.partition();
+    cluster.advance(3 * MINUTE);
+    expect([cluster.maxTasks, cluster.writerSymptoms]).toEqual([2, []]);
+  });
+});
 
 describe('a protected driver volume', () => {
   describe.each([

@@ -49,6 +49,11 @@ const withVolume = (volume: Json) => ({
   ...APP,
   container: { type: 'MESOS', volumes: [{ containerPath: 'data', ...volume }] },
 });
+const BOTH_PROVIDERS = {
+  'dvdi/driver': 'ebs',
+  pluginName: 'disks',
+  capability: { accessMode: 'SINGLE_NODE_WRITER', accessType: 'mount' },
+};
 const BACKED_UP = {
   ...withVolume({ persistent: { size: 10 } }),
   backup: { secret: 'restic', cron: '0 3 * * *', keep: { last: 1 } },
@@ -203,13 +208,19 @@ export const APP_KEYS: readonly KeyRow[] = [
         { 'dvdi/driver': 'nfs' },
         'mesoctl also passes options without the prefix `dvdi/` to the volume driver.',
       ),
-      provider: refused(
-        'csi',
-        'Only `dvdi` is accepted. Agents have no CSI plugins, so `csi` and its options are refused.',
-      ),
       shared: ignored(
         false,
-        'The scheduler does not limit a volume to one app or instance. The volume driver must enforce any such limit.',
+        'The scheduler does not limit a `dvdi` volume to one app or instance. The volume driver must enforce any such limit.',
+      ),
+    },
+  ),
+  ...keys(
+    withVolume({ external: { name: 'v', provider: 'dvdi', options: BOTH_PROVIDERS } }),
+    'container.volumes[].external.',
+    {
+      provider: different(
+        'csi',
+        'A [CSI volume](docs/reference/csi.md#apps) needs a container of type `MESOS` and the access type `mount`. With a single writer, an update stops the old task first, and an unreachable task is not replaced.',
       ),
     },
   ),

@@ -251,7 +251,7 @@ describe('app validation', () => {
       { container: { ...image, volumes: [{ containerPath: '/a' }] } },
       '/container/volumes(0): ',
     ],
-    ['volumes of CSI', volumes({ provider: 'csi', name: 'v' }), '/container/volumes(0)/external/provider: '],
+    ['an unknown provider', volumes({ provider: 'dcos', name: 'v' }), '/container/volumes(0)/external/provider: '],
     ['a volume without driver', volumes({ provider: 'dvdi', name: 'v' }), '/container/volumes(0)/external/options: '],
     [
       'an unknown IPC mode',
