@@ -155,6 +155,13 @@ export const SYSTEM_TIERS = [
     hasPrivateNetwork: true,
   },
   {
+    name: 'storage',
+    summary: 'tasks and apps use network block devices through a CSI plugin that passes csi-sanity',
+    needs: ['root', 'iproute2', 'micromamba', 'nbdkit', 'libnbd-bin', 'fuse3', 'xfsprogs'],
+    installers: ['storage/install-csi.ts'],
+    hasPrivateNetwork: true,
+  },
+  {
     name: 'kills',
     summary: "agent, supervisors and executors are killed at each point of a container's life",
     needs: ['root'],
@@ -400,7 +407,7 @@ export const JOBS = {
       'languages',
     ],
     ...['engines', 'guides', 'journey', 'images', 'backups', 'docker', 'api', 'year', 'properties', 'simulation'],
-    'replicas',
+    ...['replicas', 'storage'],
   ],
 };
 
