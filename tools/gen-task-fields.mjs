@@ -104,6 +104,13 @@ const SEEDS = {
   'Resource.DiskInfo': { persistence: { id: 'v' }, volume: { mode: 'RW', container_path: 'v' } },
   Volume: { mode: 'RW', source: SANDBOX_PATH },
   'Volume.Source': SANDBOX_PATH,
+  'Volume.Source.CSIVolume': {
+    static_provisioning: {
+      volume_id: 'x',
+      volume_capability: { mount: {}, access_mode: { mode: 'SINGLE_NODE_WRITER' } },
+    },
+  },
+  'Volume.Source.CSIVolume.VolumeCapability': { mount: {} },
   NetworkInfo: { name: 'x' },
   RLimitInfo: { rlimits: [{ type: 'RLMT_NOFILE' }] },
   Secret: { type: 'VALUE', value: { data: Buffer.from('x') } },
@@ -197,9 +204,9 @@ function evaluateField(name, change) {
   );
 }
 
-/** Whether the field `name` is ignored together with `ignored`: it lies in it, or is the `type` that selects it. */
+/** Whether the field `name` is ignored together with `ignored`, because it lies in it. */
 function isAbout(name, ignored) {
-  return `${name}.`.startsWith(`${ignored}.`) || name === ignored.replace(/\.csi_volume$/, '.type');
+  return `${name}.`.startsWith(`${ignored}.`);
 }
 
 /** Returns the isolators or containerizer that a launch needs, or undefined if no agent supports it. */

@@ -17,13 +17,20 @@ export default class Doctor extends BaseCommand {
       summary: 'also check the Docker daemon at this socket, as an agent with --containerizers=docker would',
       helpValue: 'PATH',
     }),
+    'csi-plugin-config-dir': Flags.string({
+      summary: 'also check the CSI plugins that the files in this directory define',
+      helpValue: 'PATH',
+    }),
     json: Flags.boolean({ summary: 'print output and errors as JSON', helpGroup: 'GLOBAL' }),
   };
 
   async run(): Promise<void> {
     const { flags } = await this.parse(Doctor);
     const { diagnose } = await import('../runtime/doctor/diagnose.js');
-    const report = await diagnose({ dockerSocket: flags['docker-socket'] });
+    const report = await diagnose({
+      dockerSocket: flags['docker-socket'],
+      csiPluginConfigDir: flags['csi-plugin-config-dir'],
+    });
     if (flags.json) process.stdout.write(`${JSON.stringify(report, null, 2)}\n`);
     else {
       const { formatDoctorReport } = await import('../cli/shared/output/doctor-text.js');

@@ -12,7 +12,7 @@ import type { StoredInterface } from '../../src/runtime/network/interfaces.js';
 import type { ListedImage } from '../../src/runtime/provision/store/image-list.js';
 import type { ImageUse } from '../../src/runtime/provision/store/image-uses.js';
 import type { LayerMetadata } from '../../src/runtime/provision/store/layer-metadata.js';
-import type { StoredDriverVolume } from '../../src/runtime/volumes/drivers/volume-drivers.js';
+import type { StoredExternalVolume } from '../../src/runtime/volumes/drivers/shared-mounts.js';
 import type { Caller } from '../../src/security/caller.js';
 import type { ActionObject } from '../../src/security/rules/approver.js';
 import type { StoredRecord } from '../../src/services/core/protocol/protocol.js';
@@ -36,7 +36,8 @@ export interface StoredTypes {
   'images/layers': LayerMetadata;
   'containers/network': StoredInterface;
   'containers/bridge-plan': BridgeAttachmentPlan;
-  'containers/docker-volume': StoredDriverVolume;
+  'containers/csi-volume': StoredExternalVolume;
+  'containers/docker-volume': StoredExternalVolume;
   'docker/first-process': InitProcessIdentity;
   'docker/output': OutputProgressRecord;
   'agent/scopes': Scope;

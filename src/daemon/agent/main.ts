@@ -21,7 +21,7 @@ import { readBootId } from '../../runtime/fingerprint/machine.js';
 import { probePrivateRules } from '../../runtime/network/bridge/private-rules.js';
 import { hasEmulation } from '../../runtime/provision/emulation.js';
 import { ownPlatform } from '../../runtime/provision/platform.js';
-import { featuresOfIsolation } from '../../wire/agent-features.js';
+import { featuresOfCsiPlugins, featuresOfIsolation } from '../../wire/agent-features.js';
 import type * as checkpoint from '../../wire/gen/mesoctl-checkpoint.js';
 import { describePlatform } from '../../wire/image-platform.js';
 import {
@@ -211,6 +211,7 @@ class RunningAgent implements AgentHandle {
       approver: this.#access.approver,
       features: {
         ...featuresOfIsolation(builtIn.isolation),
+        ...featuresOfCsiPlugins([...(agent.csiPlugins?.plugins.keys() ?? [])]),
         usage: true,
         emulation: (await hasEmulation()) || undefined,
         teams: builtIn.supportsTeams,

@@ -309,6 +309,13 @@ export const AGENT_FLAGS = {
     kind: kinds.directories,
     group: 'tasks',
   }),
+  csiPluginConfigDir: optionalFlag({
+    name: 'csi-plugin-config-dir',
+    summary: 'directory with a JSON file for each CSI plugin, read at startup (default: no plugins)',
+    // An empty value selects no directory. Earlier releases accepted it.
+    kind: { ...kinds.path, parse: (text: string) => (text === '' ? text : kinds.path.parse(text)) },
+    group: 'tasks',
+  }),
   volumeDriverDirs: flagWithDefault(
     {
       name: 'volume-driver-dirs',

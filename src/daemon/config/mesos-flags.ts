@@ -132,9 +132,6 @@ export const UNIMPLEMENTED_AGENT_FLAGS: UnimplementedMesosFlagTable = {
     'org_apache_mesos_SandboxContainerLogger',
   ),
   credential: ignored(AUTHENTICATION),
-  csi_plugin_config_dir: unsupported(
-    "CSI volumes are not supported; Docker's drivers are found in --volume-driver-dirs",
-  ),
   default_container_dns: unsupported('containers use the name servers of their network or of the machine'),
   default_container_info: unsupported('each task must describe its own container'),
   disk_profile_adaptor: unsupported(PROVIDERS),

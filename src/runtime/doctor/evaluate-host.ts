@@ -37,6 +37,7 @@ export function evaluateHost(host: DoctorHostInfo): DoctorReport {
     lxcRow(host),
     bridgeRow(host),
     ...pluginNetworkRows(host),
+    ...(host.csiPlugins ?? []),
     swapRow(host),
     capacityRow(host),
   ].filter((row) => row !== undefined);

@@ -7,6 +7,7 @@ import type { HostSystem } from '../host-system.js';
 import type { IsolationProbeResults } from '../isolators/requirements.js';
 import type { BridgeProblem } from '../network/bridge/firewalls.js';
 import type { CniConfigError } from '../network/cni/read-configurations.js';
+import type { DoctorRow } from './doctor-report.js';
 
 /** The state of container networking. */
 export interface DoctorNetworkInfo {
@@ -46,6 +47,8 @@ export interface DoctorHostInfo {
   readonly hasOverlay: boolean;
   /** Result of the Docker Engine check, if requested. */
   readonly engine?: DockerCheckResult | undefined;
+  /** Results of the CSI plugin checks, if requested. */
+  readonly csiPlugins?: readonly Omit<DoctorRow, 'group'>[] | undefined;
   /** A program that LXC needs and that is not installed, if any. */
   readonly missingForLxc?: string | undefined;
   /** Undefined without root, which these networks require. */

@@ -19,6 +19,7 @@ import { cniNetworks } from '../network/cni/cni-networks.js';
 import { CNI_CONFIG_DIR, CNI_PLUGIN_DIRS } from '../network/cni-defaults.js';
 import { ownPlatform } from '../provision/platform.js';
 import { getSupervisorPath } from '../supervisor-path.js';
+import { checkCsiPlugins } from './check-csi-plugins.js';
 import type { DoctorHostInfo, DoctorNetworkInfo } from './host-info.js';
 
 /** Short timeouts, because the command is interactive. */
@@ -37,9 +38,11 @@ const SYSCTLS: Readonly<Record<string, string>> = {
 export interface DoctorOptions {
   /** The Docker Engine to check, in the format of --docker-socket. Undefined skips the check. */
   readonly dockerSocket?: string | undefined;
+  /** The directory of the CSI plugins to check. Undefined skips the check. */
+  readonly csiPluginConfigDir?: string | undefined;
 }
 
-export async function readDoctorHostInfo({ dockerSocket }: DoctorOptions): Promise<DoctorHostInfo> {
+export async function readDoctorHostInfo({ csiPluginConfigDir, dockerSocket }: DoctorOptions): Promise<DoctorHostInfo> {
   const [machine, taskLimits, cgroups, status, limits, meminfo, sysctls, compiler, hasPressure] = await Promise.all([
     readHostDescription(),
     readTaskLimits(CGROUPS_ROOT),
@@ -72,6 +75,7 @@ export async function readDoctorHostInfo({ dockerSocket }: DoctorOptions): Promi
     hasPressure,
     hasOverlay: await hasOverlay(),
     engine: dockerSocket === undefined ? undefined : await findEngine(dockerSocket),
+    csiPlugins: csiPluginConfigDir === undefined ? undefined : await checkCsiPlugins(csiPluginConfigDir),
     missingForLxc: findMissingProgram(),
     networks: process.geteuid?.() === 0 && process.platform === 'linux' ? await readNetworkInfo() : undefined,
     swapTotalKb: parseSwapTotalKb(meminfo),

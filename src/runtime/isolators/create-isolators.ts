@@ -1,5 +1,6 @@
 /** Creates the isolators that --isolation selects, and the built-in ones. */
 
+import type { CsiVolumes } from '../volumes/csi/csi-volumes.js';
 import type { VolumeDrivers } from '../volumes/drivers/volume-drivers.js';
 import type { SecretFiles } from '../volumes/secret-files.js';
 import type { ConfiguredIsolator, IsolatorContext, IsolatorHostDeps } from './definition.js';
@@ -9,12 +10,15 @@ import * as factories from './factories.js';
 import { filesystemLinuxIsolator } from './filesystem-linux.js';
 import type { Isolator } from './isolator.js';
 import { type NetworkSettings, networkCniIsolator, type RootlessNetworkSettings } from './network-cni.js';
+import { volumeCsiIsolator } from './volume-csi.js';
 import { volumeSecretIsolator } from './volume-secret.js';
 
 /** The built-in isolators also use components that the containerizer owns. */
 interface BuiltInIsolatorHost extends IsolatorHostDeps {
   readonly isAgentRoot: boolean;
   readonly volumeDrivers: VolumeDrivers;
+  /** Undefined if the agent has no CSI plugins. */
+  readonly csiVolumes?: CsiVolumes | undefined;
   readonly secretFiles: SecretFiles;
   /** If undefined, all containers use the host's network. */
   readonly ownNetworks?: NetworkSettings | RootlessNetworkSettings | undefined;
@@ -39,7 +43,8 @@ export async function configureIsolators(
     networkCniIsolator(host.ownNetworks, isolation.includes('namespaces/mnt')),
     volumeSecretIsolator(host.secretFiles),
     ...selected.map((configured) => (typeof configured === 'function' ? configured(host) : configured)),
-    // This comes last because it can take minutes, and other isolators should reject a launch first.
+    // These come last because they can take minutes, and other isolators should reject a launch first.
     dockerVolumeIsolator(host.volumeDrivers),
+    volumeCsiIsolator(host.csiVolumes, isolation.includes('namespaces/mnt')),
   ];
 }

@@ -37,6 +37,8 @@ export interface LaunchContribution {
    * them.
    */
   readonly volumeSources?: ReadonlyMap<mesos.Volume, string> | undefined;
+  /** Like `volumeSources`, for real paths of directories that the agent must not access, because they could hang. */
+  readonly checkedDirectories?: ReadonlyMap<mesos.Volume, string> | undefined;
   /** Like `volumeSources`, for secret files that only the agent can access. */
   readonly secretFiles?: ReadonlyMap<mesos.Volume, string> | undefined;
   readonly cgroupWrites?: readonly CgroupWrite[] | undefined;

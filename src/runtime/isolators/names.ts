@@ -40,6 +40,7 @@ export const BUILT_IN_ISOLATORS = [
   'docker/volume',
   'environment_secret',
   'network/cni',
+  'volume/csi',
   'volume/host_path',
   'volume/image',
   'volume/sandbox_path',

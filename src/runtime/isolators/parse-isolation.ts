@@ -22,7 +22,6 @@ const UNIMPLEMENTED: ReadonlySet<string> = new Set([
   'cgroups/perf_event',
   'filesystem/shared',
   'network/port_mapping',
-  'volume/csi',
 ]);
 
 function isIsolatorName(name: string): name is IsolatorName {

@@ -25,6 +25,7 @@ import type { Isolator } from '../isolators/isolator.js';
 import { DEFAULT_ISOLATION, type IsolatorName } from '../isolators/names.js';
 import { parseIsolation } from '../isolators/parse-isolation.js';
 import { probeIsolationSupport, requiredCgroupControllers, requireIsolation } from '../isolators/requirements.js';
+import { openCsiVolumes } from '../isolators/volume-csi.js';
 import type { Rlimit } from '../launcher/launch-plan.js';
 import { Launcher } from '../launcher/launcher.js';
 import { ContainerNetworks } from '../network/container-networks.js';
@@ -113,6 +114,7 @@ export async function openHostRuntime(options: LinuxContainerizerOptions): Promi
       ? { rootless: new RootlessNetworks({ stateStore, bootId, hasUserNamespaces }) }
       : { containers: ownNetworks, clock, logger, recoveredRoles: options.recoveredRoles };
   const volumeDrivers = openVolumeDrivers(stateStore, options.volumeDriverDirs ?? [], logger);
+  const csiDir = join(options.workDir ?? runtimeDir, 'csi');
   const secretFiles = new SecretFiles(runtimeDir, join(options.workDir ?? runtimeDir, 'file-copies'));
   return {
     isolation,
@@ -125,6 +127,7 @@ export async function openHostRuntime(options: LinuxContainerizerOptions): Promi
       findForeignMaskedDirs: options.findForeignMaskedDirs,
       isAgentRoot: agent.uid === 0,
       volumeDrivers,
+      csiVolumes: await openCsiVolumes(stateStore, options.csiPlugins, { directory: csiDir, logger }),
       ownNetworks: { ...networks, directory: join(runtimeDir, 'network-files') },
       secretFiles,
     }),

@@ -2,6 +2,7 @@
 
 import type { Clock } from '../../base/clock.js';
 import type { Logger } from '../../base/system/logger.js';
+import type { CsiPluginConfig } from '../../csi/plugin-config.js';
 import type { ContainerizerEvents } from '../containerizer.js';
 import type { IsolatorContext } from '../isolators/definition.js';
 import type { IsolatorFlagValues } from '../isolators/definitions.js';
@@ -59,6 +60,8 @@ export interface LinuxContainerizerOptions
   readonly ownDirs?: readonly string[] | undefined;
   /** Search path for the sockets and spec files of Docker volume drivers. Undefined means none. */
   readonly volumeDriverDirs?: readonly string[] | undefined;
+  /** The contents of --csi-plugin-config-dir. Undefined without that flag. */
+  readonly csiPlugins?: CsiPluginConfig | undefined;
   /** Path of the supervisor binary. Defaults to the output of `npm run build`. */
   readonly supervisorPath?: string | undefined;
   readonly events: ContainerizerEvents;

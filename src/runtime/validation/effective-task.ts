@@ -102,7 +102,7 @@ function effectiveContainer(container: mesos.ContainerInfo, scope: FieldScope): 
     network_infos: effectiveNetworks(container, owner, scope),
     hostname: owner === 'docker' ? container.hostname : effectiveHostname(container, scope),
     rlimit_info: owner === 'docker' ? container.rlimit_info : effectiveRlimits(container, scope),
-    volumes: volumes?.flatMap((volume) => effectiveVolume(volume, owner, scope) ?? []),
+    volumes: volumes?.map((volume) => effectiveVolume(volume, owner, scope)),
     linux_info: linux && effectiveLinux(linux, owner, scope),
   };
 }
@@ -176,8 +176,8 @@ const SOURCE_MEMBERS = {
   CSI_VOLUME: 'csi_volume',
 } as const;
 
-/** Returns the volume without its ignored fields, or undefined if it is not mounted. */
-function effectiveVolume(volume: mesos.Volume, owner: ContainerizerName, scope: FieldScope): mesos.Volume | undefined {
+/** Returns the volume without its ignored fields. */
+function effectiveVolume(volume: mesos.Volume, owner: ContainerizerName, scope: FieldScope): mesos.Volume {
   const { image, source } = volume;
   if (image !== undefined) return { ...volume, image: effectiveImage(image, 'container.volumes.image', scope) };
   if (source?.type === undefined || source.type === 'UNKNOWN') return volume;
@@ -187,10 +187,6 @@ function effectiveVolume(volume: mesos.Volume, owner: ContainerizerName, scope: 
     if (other !== member && source[other] !== undefined)
       scope.ignore(`${field}.${other}`, `the type is ${source.type}`);
   const own: mesos.Volume_Source = { type: source.type, [member]: source[member] };
-  if (owner === 'docker' && own.csi_volume !== undefined) {
-    scope.ignore(`${field}.${member}`, 'the container type is DOCKER');
-    return undefined;
-  }
   if (owner === 'docker' || own.host_path?.mount_propagation?.mode !== 'BIDIRECTIONAL')
     return { ...volume, source: own };
   scope.ignore(`${field}.host_path.mount_propagation`, 'mounts propagate only from the host to the container');

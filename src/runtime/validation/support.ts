@@ -3,6 +3,7 @@
  * that have no effect are removed before these checks (validation/effective-task.ts). Pure.
  */
 
+import { hasCsiVolume } from '../../wire/csi-volumes.js';
 import type * as mesos from '../../wire/gen/mesos.js';
 import { namedNetworks } from '../../wire/named-networks.js';
 import { findUnresolvedReference } from '../../wire/secret-references.js';
@@ -29,6 +30,7 @@ const REQUIRED_ISOLATORS: readonly (readonly [
     'namespaces/mnt',
     ({ containerInfo }) => containerInfo?.volumes?.some(({ source }) => source?.secret !== undefined) === true,
   ],
+  ['container.volumes.source.csi_volume', 'namespaces/mnt', ({ containerInfo }) => hasCsiVolume(containerInfo)],
   [
     'an absolute container.volumes.container_path',
     'namespaces/mnt',
@@ -296,9 +298,10 @@ function unsupportedDocker(container: mesos.ContainerInfo, owner: ContainerizerN
 }
 
 /** Returns a field that only containers of type MESOS support. */
-function unsupportedByEngine({ volumes }: mesos.ContainerInfo): string | undefined {
-  const hasImages = volumes?.some(({ image }) => image !== undefined) === true;
-  return hasImages ? 'container.volumes.image in a container of type DOCKER' : undefined;
+function unsupportedByEngine(container: mesos.ContainerInfo): string | undefined {
+  if (hasCsiVolume(container))
+    return 'container.volumes.source.csi_volume in a container of type DOCKER: use type MESOS';
+  return hasImageVolume(container) ? 'container.volumes.image in a container of type DOCKER' : undefined;
 }
 
 function unsupportedImage(image: mesos.Image | undefined, field = 'container.mesos.image'): string | undefined {
@@ -312,6 +315,10 @@ function unsupportedVolume({ host_path, image, source }: mesos.Volume): string |
   if (host_path !== undefined || source?.sandbox_path !== undefined) return undefined;
   if (source === undefined) return 'container.volumes';
   if (source.docker_volume !== undefined) return undefined;
+  if (source.type === 'CSI_VOLUME')
+    return source.csi_volume?.static_provisioning?.volume_capability.block === undefined
+      ? undefined
+      : 'container.volumes.source.csi_volume.static_provisioning.volume_capability.block: use mount';
   if (source.secret !== undefined) return isEmptySecret(source.secret) ? 'container.volumes.source.secret' : undefined;
   return source.host_path === undefined ? `container.volumes.source.type ${source.type ?? 'UNKNOWN'}` : undefined;
 }

@@ -84,6 +84,7 @@ export async function prepareContainerVolumes(
     createsMissing: spec.docker !== undefined,
   };
   const given = new Map(contributions.flatMap(({ volumeSources }) => [...(volumeSources ?? [])]));
+  const checked = new Map(contributions.flatMap(({ checkedDirectories }) => [...(checkedDirectories ?? [])]));
   const secrets = new Map(contributions.flatMap(({ secretFiles }) => [...(secretFiles ?? [])]));
   const images = [...(spec.imageVolumes ?? [])];
   const isRemappedUser = containerUser.uid !== owner.uid;
@@ -96,6 +97,9 @@ export async function prepareContainerVolumes(
     }
     const secret = secrets.get(wanted);
     if (secret !== undefined) return { source: secret, containerPath, readOnly, isSecret: true };
+    const directory = checked.get(wanted);
+    if (directory !== undefined)
+      return { source: directory, containerPath, readOnly, isHostPath: true, isDriverVolume: true, isDirectory: true };
     const path = given.get(wanted) ?? hostPathOf(wanted);
     const isDriverVolume = given.has(wanted);
     const teamPolicy = isDriverVolume ? undefined : spec.team?.policy;

@@ -41,7 +41,7 @@ export async function createMountPoints(options: MountPointOptions): Promise<voi
     try {
       const isDirectory =
         inside === undefined
-          ? (await stat(source)).isDirectory()
+          ? (volume.isDirectory ?? (await stat(source)).isDirectory())
           : await makeSource(await openTop(source, topDir), inside.split('/'), isPersistent ? ownerInVolumes : owner);
       const location = locateMountPoint(volume, options);
       if (location === undefined) continue;

@@ -25,8 +25,10 @@ export interface ResolvedVolume extends ContainerVolume {
   readonly isPrivate?: boolean | undefined;
   /** Whether this is a persistent volume, whose files are stored with their in-container uids and gids. */
   readonly isPersistent?: boolean | undefined;
-  /** Whether a volume driver has mounted it. */
+  /** Whether a volume driver or CSI plugin has mounted it. */
   readonly isDriverVolume?: boolean | undefined;
+  /** Whether the source is known to be a directory, so that the agent need not access it. */
+  readonly isDirectory?: boolean | undefined;
   /** Whether the source is a secret file, which tasks cannot reach otherwise. */
   readonly isSecret?: boolean | undefined;
   /** Options of a tmpfs volume, which has no source. Its uid and gid are host ids, as seen by the supervisor. */

@@ -186,7 +186,7 @@ describe('isolation', () => {
   it.each([
     { isolation: ['cgroups/nonsense'], message: /unknown isolator "cgroups\/nonsense"; supported isolators:/ },
     { isolation: ['posix/cpu', 'process'], message: /lists "posix\/cpu" twice/ },
-    { isolation: ['volume/csi'], message: /the Mesos isolator "volume\/csi" is not supported/ },
+    { isolation: ['appc/runtime'], message: /the Mesos isolator "appc\/runtime" is not supported/ },
     { isolation: ['gpu/nvidia'], message: /gpu\/nvidia requires cgroups\/devices/ },
     { isolation: ['namespaces/pid'], message: /namespaces\/pid requires namespaces\/mnt/ },
   ])('refuses --isolation=$isolation', async ({ isolation, message }) => {

@@ -59,14 +59,14 @@ describe('--isolation', () => {
       'namespaces/uts',
     ]);
     expect(parseIsolation([])).toEqual([]);
-    expect(parseIsolation(['filesystem/linux', 'docker/runtime', 'posix/cpu'])).toEqual(['posix/cpu']);
+    expect(parseIsolation(['filesystem/linux', 'docker/runtime', 'volume/csi', 'posix/cpu'])).toEqual(['posix/cpu']);
     expect(parseIsolation(DEFAULT_ISOLATION)).toHaveLength(DEFAULT_ISOLATION.length);
   });
 
   it.each([
     [['posix/cpu', 'posix/cpu'], /twice/],
     [['cgroups', 'cgroups/mem'], /lists "cgroups\/mem" twice/],
-    [['volume/csi'], /the Mesos isolator "volume\/csi" is not supported; supported isolators: namespaces\/user/],
+    [['appc/runtime'], /the Mesos isolator "appc\/runtime" is not supported; supported isolators: namespaces\/user/],
     [['gpu/nvidia'], /gpu\/nvidia requires cgroups\/devices; otherwise tasks could use GPUs allocated to other tasks/],
     [['gpu/amd'], /unknown isolator "gpu\/amd"; supported isolators: .*namespaces\/uts.*cgroups\/all/],
     [['namespaces/ipc'], /namespaces\/ipc requires namespaces\/mnt/],

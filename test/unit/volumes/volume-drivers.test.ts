@@ -6,7 +6,8 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { ContainerStateStore } from '../../../src/runtime/state/container-state-store.js';
 import { driverNames } from '../../../src/runtime/volumes/drivers/find-driver.js';
-import { parseStoredVolumes, VolumeDrivers } from '../../../src/runtime/volumes/drivers/volume-drivers.js';
+import { parseStoredVolumes } from '../../../src/runtime/volumes/drivers/shared-mounts.js';
+import { VolumeDrivers } from '../../../src/runtime/volumes/drivers/volume-drivers.js';
 import { VolumePlugin } from '../../harness/volume-plugin.js';
 
 const ONE = '00000000-0000-4000-8000-000000000001';

@@ -3,6 +3,7 @@
 import { assertPresent } from '../../../base/assert.js';
 import { systemClock } from '../../../base/system/clock.js';
 import type { Logger } from '../../../base/system/logger.js';
+import type { CsiPluginConfig } from '../../../csi/plugin-config.js';
 import type { HttpLimits } from '../../../http/http-limits.js';
 import { hostAndPort } from '../../../net/address.js';
 import type { TlsTrustConfig } from '../../../net/trust.js';
@@ -76,6 +77,8 @@ export class AgentComponents {
   // Startup sets the following fields in this order. The HTTP server is already listening, so handlers may find them unset.
   address: AdvertisedAddress = { ip: '', port: 0, hostname: '' };
   secretValues: SecretValueStore | undefined;
+  /** Stays undefined without --csi-plugin-config-dir. */
+  csiPlugins: CsiPluginConfig | undefined;
   containerizer: Containerizer | undefined;
   execProcesses: ExecProcesses | undefined;
   sessions: ContainerSessionManager | undefined;

@@ -3,6 +3,7 @@
 import { resolve as absolute, join } from 'node:path';
 import { pickFlagValues } from '../../../base/flags/flag.js';
 import { systemClock } from '../../../base/system/clock.js';
+import type { CsiPluginConfig } from '../../../csi/plugin-config.js';
 import type { Containerizer } from '../../../runtime/containerizer.js';
 import { ISOLATOR_FLAGS } from '../../../runtime/isolators/definitions.js';
 import type { LinuxContainerizerOptions } from '../../../runtime/linux/linux-containerizer-options.js';
@@ -46,6 +47,7 @@ export async function openContainerComponents(agent: AgentComponents, deps: Cont
   agent.lifecycle.defer('scopes', () => agent.networks?.scopes?.flush());
   await agent.networks?.sourceFilter?.start(deps.offeredPorts ?? []);
   agent.lifecycle.defer('port source filter', () => agent.networks?.sourceFilter?.stop());
+  agent.csiPlugins = await readCsiPlugins(agent);
   const options = containerizerOptions(agent, deps, runtimeDir, secretDirectory);
   const containerizer = await create(options).catch((error: unknown) => {
     throw explainCopiedWorkDir(error, config.workDir);
@@ -75,8 +77,18 @@ export async function openContainerComponents(agent: AgentComponents, deps: Cont
   return containerizer;
 }
 
+/** Invalid plugin files are logged and do not stop the agent, which must still recover its tasks. */
+async function readCsiPlugins({ config, logger }: AgentComponents): Promise<CsiPluginConfig | undefined> {
+  if (!config.csiPluginConfigDir) return undefined;
+  const { readCsiPluginConfig } = await import('../../../csi/plugin-config.js');
+  const found = await readCsiPluginConfig(config.csiPluginConfigDir);
+  for (const { message, path } of found.errors)
+    logger.error({ path, reason: message }, 'ignoring invalid CSI plugin configuration');
+  return found;
+}
+
 function containerizerOptions(
-  { config, logger, networks }: AgentComponents,
+  { config, csiPlugins, logger, networks }: AgentComponents,
   { events, offeredMemMb, offeredPorts, recoveredRoles }: ContainerizerDeps,
   runtimeDir: string,
   { sharedParent }: SecretDirectory,
@@ -93,6 +105,7 @@ function containerizerOptions(
     maxLogSizeBytes: config.maxLogSizeBytes,
     maxLogFiles: config.maxLogFiles,
     volumeDriverDirs: config.volumeDriverDirs,
+    csiPlugins,
     maskedDirs: [checkpointDirectory(config.workDir), ...ownKeyDirectories(config.workDir)],
     // The mask of the secrets is optional, because a container with its own /dev/shm does not have that path.
     findForeignMaskedDirs:

@@ -1,9 +1,16 @@
-/** The agent's state for one driver volume, which is mounted once for all its containers. */
+/** The agent's state for one external volume, which is mounted once for all its containers. */
 import { Semaphore } from '../../../base/system/semaphore.js';
 
+/** How a CSI volume is published, which decides whether another container can share it. */
+export interface MountSettings {
+  readonly readOnly: boolean;
+  /** A hash of the capability and the context, which may contain credentials. */
+  readonly digest: string;
+}
+
 export class MountedVolume {
-  /** Running or launching containers that use the volume. */
-  readonly users = new Set<string>();
+  /** Running or launching containers that use the volume, each with the settings of its mount once it has one. */
+  readonly users = new Map<string, MountSettings | undefined>();
   /** The current or last known mount point. */
   directory: string | undefined;
   /** Whether the volume is known to be mounted. */
@@ -17,7 +24,7 @@ export class MountedVolume {
   constructor(
     readonly driver: string,
     readonly name: string,
-    /** The mount id that is sent to the driver. It is stable across agent restarts. */
+    /** Identifies the mount to the driver or plugin. It is stable across agent restarts. */
     readonly id: string,
   ) {}
 
@@ -26,6 +33,7 @@ export class MountedVolume {
     const result = this.#calls.run(work);
     if (signal === undefined) return result;
     const aborted = new Promise<never>((_, reject) => {
+      if (signal.aborted) reject(signal.reason);
       signal.addEventListener('abort', () => reject(signal.reason), { once: true });
     });
     return Promise.race([result, aborted]);

@@ -1,7 +1,4 @@
-/**
- * Retries failed unmounts with exponential backoff, in the background after the container's exit is reported. After
- * about an hour, the volume is left to the operator.
- */
+/** Retries failed unmounts with exponential backoff, in the background after the container's exit is reported. */
 import { setTimeout as delay } from 'node:timers/promises';
 import { backoffMs } from '../../../base/backoff.js';
 import type { Logger } from '../../../base/system/logger.js';
@@ -17,7 +14,6 @@ export interface UnmountFailure {
 const WAIT_MS = 5000;
 const INITIAL_BACKOFF_MS = 1000;
 const MAX_BACKOFF_MS = 300_000;
-const MAX_ATTEMPTS = 20;
 const MAX_ATTEMPTS_IF_UNMOUNTED = 3;
 
 export class UnmountRetries {
@@ -30,6 +26,7 @@ export class UnmountRetries {
     /** Deletes the container's record after success or the last attempt. */
     private readonly forget: (containerId: string) => Promise<void>,
     private readonly logger: Logger,
+    private readonly maxAttempts: number,
   ) {}
 
   /**
@@ -53,7 +50,7 @@ export class UnmountRetries {
     const areAllUnmounted = failures.every(({ isAlreadyUnmounted }) => isAlreadyUnmounted);
     const fields = { containerId, reason: failures.map(({ reason }) => reason).join('; ') };
     if (failures.length === 0) return this.forget(containerId);
-    if (tries < (areAllUnmounted ? MAX_ATTEMPTS_IF_UNMOUNTED : MAX_ATTEMPTS)) {
+    if (tries < (areAllUnmounted ? MAX_ATTEMPTS_IF_UNMOUNTED : this.maxAttempts)) {
       this.logger.warn(fields, 'the volume driver failed to unmount a volume; retrying');
       return this.#pause(containerId, tries);
     }
