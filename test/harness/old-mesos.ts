@@ -2,8 +2,10 @@
  * Fake Apache Mesos clusters with typical frameworks: the `/flags`, `/state` and `/slaves` responses of versions 1.0 to
  * 1.11, and a loopback server that serves them.
  */
+
 import { createServer, type Server, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
+import { csiContainer } from './csi-messages.js';
 
 export type Json = Record<string, unknown>;
 
@@ -420,13 +422,13 @@ export function clusterOf19(): OldCluster {
 
 /** A DC/OS cluster on Mesos 1.11 with modules, authentication and custom isolators, running Aurora and Spark. */
 export function clusterOf111(): OldCluster {
-  const csi = { container_path: 'v', mode: 'RW', source: { type: 'CSI_VOLUME', csi_volume: { plugin_name: 'ebs' } } };
+  const container = csiContainer({ volume_capability: { block: {}, access_mode: { mode: 'SINGLE_NODE_WRITER' } } });
   return cluster(
     '1.11.0',
     [
       framework(1, 'aurora', [task(1, 1, { executor_id: 'thermos-1' })], { ...oldDriver(1), principal: 'aurora' }),
       framework(2, 'spark', [], { ...oldDriver(2), connected: false, active: false }),
-      framework(3, 'hdfs', [task(3, 1, { container: { type: 'MESOS', volumes: [csi] }, limits: { mem: 512 } })]),
+      framework(3, 'hdfs', [task(3, 1, { container, limits: { mem: 512 } })]),
     ],
     {
       flags: {

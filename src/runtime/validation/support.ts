@@ -318,7 +318,7 @@ function unsupportedVolume({ host_path, image, source }: mesos.Volume): string |
   if (source.type === 'CSI_VOLUME')
     return source.csi_volume?.static_provisioning?.volume_capability.block === undefined
       ? undefined
-      : 'container.volumes.source.csi_volume.static_provisioning.volume_capability.block: use mount';
+      : 'container.volumes.source.csi_volume with block access: use mount';
   if (source.secret !== undefined) return isEmptySecret(source.secret) ? 'container.volumes.source.secret' : undefined;
   return source.host_path === undefined ? `container.volumes.source.type ${source.type ?? 'UNKNOWN'}` : undefined;
 }

@@ -2,6 +2,7 @@
  * Tests `mesoctl migrate check`: large documents, compatibility with Mesos, flag translation, generated commands and
  * password redaction.
  */
+
 import { spawnSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -17,6 +18,7 @@ import { AGENT_FLAGS } from '../../../src/daemon/config/agent-flags.js';
 import { loadAgentConfig, loadMasterConfig } from '../../../src/daemon/config/load-config.js';
 import { MASTER_FLAGS } from '../../../src/daemon/config/master-flags.js';
 import { UNIMPLEMENTED_AGENT_FLAGS, UNIMPLEMENTED_MASTER_FLAGS } from '../../../src/daemon/config/mesos-flags.js';
+import { csiContainer } from '../../harness/csi-messages.js';
 import {
   AGENT_DEFAULTS,
   agent,
@@ -313,6 +315,15 @@ describe('the migration report', () => {
     expect(text).toContain('to do    custom executors: keep libmesos on the agents');
   });
 
+  it('accepts CSI volumes, and lists their plugin and secrets as requirements', async () => {
+    const container = csiContainer({ node_stage_secrets: { key: { type: 'REFERENCE', reference: { name: 'k' } } } });
+    const { status, text } = await check(save(cluster('1.11.0', [framework(1, 'db', [task(1, 1, { container })])])));
+    expect(status).toBe(0);
+    expect(text).toMatch(
+      /to do +CSI volumes \(1\): the plugin disks as a system service.*\n.*; each referenced secret/,
+    );
+  });
+
   it('keeps the released feature names in --json', async () => {
     const { json } = await check(save(clusterOf14()));
     expect(json.frameworks[0].uses.map((use: Json) => use.what)).toContain('executors of its own');
@@ -346,7 +357,7 @@ describe('the migration report', () => {
   it('treats unsupported features and flags of the old cluster as incompatibilities', async () => {
     const { status, text } = await check(save(clusterOf111()));
     expect(status).toBe(6);
-    expect(text).toContain('- CSI volumes: container.volumes.source.type CSI_VOLUME (hdfs)');
+    expect(text).toContain('- CSI volumes: container.volumes.source.csi_volume with block access: use mount (hdfs)');
     expect(text).toContain('(--modules)');
     expect(text).toContain(`--acls '{"permissive": false}' --authenticate-frameworks`);
     const only = cluster('1.11.0', [], { flags: { rate_limits: '{}' } });
