@@ -30,9 +30,10 @@ export async function startServer(program, args, pidFile) {
     stdio: ['ignore', 'inherit', 'inherit'],
   });
   await once(child, 'spawn');
-  await waitUntil(`${program} is ready`, () => existsSync(pidFile) || child.exitCode !== null);
-  if (child.exitCode !== null) throw new StatusError('INTERNAL', `${program} exited with status ${child.exitCode}`);
-  return child.pid;
+  const readPid = () => (existsSync(pidFile) ? Number(readFileSync(pidFile, 'utf8')) : 0);
+  await waitUntil(`${program} is ready`, () => readPid() > 0 || child.exitCode > 0);
+  if (child.exitCode > 0) throw new StatusError('INTERNAL', `${program} exited with status ${child.exitCode}`);
+  return readPid();
 }
 
 /** Returns false for a zombie too, because its command line is empty. */
@@ -95,7 +96,8 @@ export class Disks {
 
   async attach(id, nodeId, capability) {
     const port = await findFreePort();
-    const args = ['-f', '-i', '127.0.0.1', '-p', String(port), 'file', this.#path(id, 'image')];
+    // In the foreground, Debian 12's nbdkit can exit together with the plugin.
+    const args = ['-i', '127.0.0.1', '-p', String(port), 'file', this.#path(id, 'image')];
     const pid = await startServer('nbdkit', args, this.#path(id, 'nbdkit.pid'));
     const attachment = { nodeId, capability, url: `nbd://127.0.0.1:${port}`, pid };
     writeFileSync(this.#path(id, 'attachment.json'), JSON.stringify(attachment));
