@@ -1,6 +1,7 @@
 /** Decides when the consecutive task failures of an instance are a crash loop, and when that loop is over. Pure. */
 
 import { backoffMs } from '../../base/backoff.js';
+import { truncateMiddle } from '../../base/text/truncate.js';
 import type { TaskFailureCode } from '../records/apps.js';
 import type { FailureStreak } from '../records/instances.js';
 
@@ -10,7 +11,8 @@ export const DEFAULT_STABILITY_PERIOD_MS = 10_000;
 export const LOOP_FAILURES = 3;
 /** The failure of a task that became ready and ran for at least this long begins a new streak. */
 const STREAK_RESET_MS = 60_000;
-const MAX_MESSAGE_CHARS = 300;
+/** Long enough for an error that quotes a plugin or a registry. */
+const MAX_MESSAGE_CHARS = 600;
 const PREEMPTION_DELAY_MS = { first: 10 * 60_000, max: 24 * 3_600_000 };
 
 export interface FailedTask {
@@ -30,7 +32,7 @@ export function extendStreak(
   const count = before === undefined || isLongLived ? 1 : before.count + 1;
   // Scale the recovery time with the last uptime: a task that crashes every 20 s has not recovered after 10 s.
   const recoveryMs = Math.max(stabilityPeriodMs, isLongLived ? 0 : Math.min(STREAK_RESET_MS, 2 * uptimeMs));
-  return { code, count, recoveryMs, taskId, message: message.slice(0, MAX_MESSAGE_CHARS) };
+  return { code, count, recoveryMs, taskId, message: truncateMiddle(message, MAX_MESSAGE_CHARS) };
 }
 
 interface InstanceWithStreak {

@@ -1,5 +1,6 @@
 /** The bounded list of an app's recent events, which `app show` prints. Pure. */
 
+import { truncateMiddle } from '../../../base/text/truncate.js';
 import type { AppEvent, AppEventType } from '../../records/apps.js';
 
 /** Together, these limits keep the list at a few kilobytes in the store. */
@@ -10,7 +11,7 @@ const REPEAT_WINDOW_MS = 15 * 60_000;
 
 /** Returns the list with `added`, newest first. A repeated task event updates its earlier entry. */
 export function withAppEvent(events: readonly AppEvent[], added: AppEvent): readonly AppEvent[] {
-  const event = { ...added, message: added.message.slice(0, MAX_MESSAGE_CHARS) };
+  const event = { ...added, message: truncateMiddle(added.message, MAX_MESSAGE_CHARS) };
   const earlier = event.taskId === undefined ? undefined : findEarlierOccurrence(events, event);
   if (earlier === undefined) return withinLimit([event, ...events]);
   const { count, firstAt } = earlier.repeats ?? { count: 1, firstAt: earlier.at };

@@ -6,6 +6,7 @@
 import { groupBy } from '../../../base/group-by.js';
 import { formatCountWithNoun } from '../../../base/text/format.js';
 import { sh } from '../../../base/text/shell-word.js';
+import { truncateMiddle } from '../../../base/text/truncate.js';
 import { describeLastWrite } from '../../api/messages/copy-messages.js';
 import { explainVacancy } from '../../api/messages/leader-messages.js';
 import { canNeverStart, describeWaitReason } from '../../api/messages/queue-messages.js';
@@ -109,7 +110,8 @@ export function findAppProblem(view: ServicesView, app: App, now: number, assess
 
 /** Explains why some instances of the app are not ready, even if enough others are. Undefined if no cause is known. */
 export function describeMissingInstances(view: ServicesView, app: App, now: number): string | undefined {
-  return assessmentOf(view, app, now).obstacle?.cause.slice(0, MAX_CAUSE_LENGTH);
+  const { obstacle } = assessmentOf(view, app, now);
+  return obstacle && truncateMiddle(obstacle.cause, MAX_CAUSE_LENGTH);
 }
 
 function isFailing({ instances, now, wait }: AppAssessment): boolean {
@@ -430,7 +432,7 @@ export function findProjectProblem(releases: Project, now: number): ServiceProbl
 }
 
 function toProblem(kind: ServiceProblem['kind'], id: string, diagnosis: Diagnosis): ServiceProblem {
-  const cause = diagnosis.cause?.replaceAll(/\s+/g, ' ').trim().slice(0, MAX_CAUSE_LENGTH) || undefined;
+  const cause = truncateMiddle(diagnosis.cause?.replaceAll(/\s+/g, ' ').trim() ?? '', MAX_CAUSE_LENGTH) || undefined;
   return { kind, id, severity: SEVERITIES[diagnosis.code], ...diagnosis, cause };
 }
 

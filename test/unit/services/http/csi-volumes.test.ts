@@ -133,3 +133,13 @@ it('waits for an agent that reports the plugin, and names the plugin', async () 
   report(['csi/disks']);
   expect(world.cluster.tasks.size).toBe(1);
 });
+
+it.each([200, 2000])('keeps the fix of a failed mount whose message quotes %i characters', async (length) => {
+  const { fail, put, services } = await startVerdictFixture();
+  await put('db');
+  const message = `cannot mount the CSI volume '${'v'.repeat(100)}': "${'x'.repeat(length)}". Start the plugin`;
+  fail('db', 3, { hasRun: false, reason: 'REASON_CONTAINER_LAUNCH_FAILED', message });
+  const verdict = (await services.app('/db', new AbortController().signal))?.verdict?.message;
+  expect(verdict).toMatch(/cannot mount the CSI volume .*Start the plugin/);
+  expect(verdict?.includes(message)).toBe(length === 200);
+});
