@@ -153,6 +153,11 @@ export function csiPluginFeature(plugin: string): AgentFeature {
   return `csi/${plugin}`;
 }
 
+/** Returns the plugins among the names of an agent's features. */
+export function csiPluginsAmong(names: readonly string[] = []): readonly string[] {
+  return names.filter(isCsiPluginFeature).map((name) => name.slice('csi/'.length));
+}
+
 export function featuresOfCsiPlugins(plugins: readonly string[]): AgentFeatures {
   return Object.fromEntries(plugins.map((plugin) => [csiPluginFeature(plugin), true]));
 }

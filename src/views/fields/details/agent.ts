@@ -1,6 +1,7 @@
 /** Describes an agent: its state, and its resources by category and by role. Pure. */
 
 import { formatCount } from '../../../base/text/format.js';
+import { csiPluginsAmong } from '../../../wire/agent-features.js';
 import type { Amounts } from '../../../wire/gen/mesoctl-api.js';
 import { formatAmountList, freeAmounts } from '../amounts.js';
 import { agentAddress, attributesText } from '../entities/agent.js';
@@ -50,6 +51,7 @@ export function agentDetails(row: AgentRow, match: Omit<AgentFindMatch, 'agent'>
       ['Mesos API', agent.version, 'minor'],
       ['Platform', agent.platform, 'minor'],
       ['Missing features', agent.missing_features?.join(', ')],
+      ['CSI plugins', csiPluginsAmong(agent.features).join(', ') || undefined],
       ['Tasks', formatCount(usage.tasks ?? 0)],
       ['Attributes', attributesText(agent.attributes)],
       ['Capabilities', enumList(capabilityNames(match.agent_detail?.capabilities)), 'minor'],
