@@ -212,7 +212,15 @@ describe('CSI volumes', () => {
       fs.mkdirSync(request.target_path);
       respond(stream, frame(Buffer.alloc(0)));
     });
-    await expect(provide(ONE)).rejects.toThrow('the agent sees no mount at');
+    await expect(provide(ONE)).rejects.toThrow('the agent sees no mount after NodePublishVolume');
+  });
+
+  it('fail if the plugin publishes the staging directory without having mounted anything there', async () => {
+    interceptOnce('NodeStageVolume', ({ request, stream }) => {
+      service.mountRoot = request.staging_target_path;
+      respond(stream, frame(Buffer.alloc(0)));
+    });
+    await expect(provide(ONE)).rejects.toThrow('published an empty directory of the local disk');
   });
 
   it('fail if the mounted file system is not usable', async () => {
@@ -291,7 +299,7 @@ it('block access and CSI volumes in Docker containers are unsupported', () => {
   const fieldOf = (type: 'DOCKER' | 'MESOS', volume: mesos.Volume) =>
     findUnsupportedTaskField({ container: { type, docker: { image: 'i' }, volumes: [volume] } } as mesos.TaskInfo);
   expect(fieldOf('MESOS', volumeOf())).toBeUndefined();
-  expect(fieldOf('MESOS', volumeOf({ volume_capability: { ...WRITER, block: {} } }))).toContain('.block');
+  expect(fieldOf('MESOS', volumeOf({ volume_capability: { ...WRITER, block: {} } }))).toContain('block access');
   // The masters require the root permission only for a source with this type.
   const untyped = { ...volumeOf(), source: { csi_volume: volumeOf().source?.csi_volume } };
   expect(fieldOf('MESOS', untyped)).toContain('type UNKNOWN');

@@ -42,6 +42,8 @@ export function fail(stream: ServerHttp2Stream, status: number, message: string)
 export class FakeNodeService {
   readonly calls: ReceivedCall[] = [];
   readonly mounts = new Set<string>();
+  /** The path of each mount's source within its file system. */
+  mountRoot = '/';
   stages = true;
   /** Returns true to replace the normal handling of a call. */
   intercept: (call: ReceivedCall) => boolean = () => false;
@@ -68,7 +70,7 @@ export class FakeNodeService {
   }
 
   get mountTable(): string {
-    return [...this.mounts].map((path) => `1 1 0:1 / ${path} rw - tmpfs none rw`).join('\n');
+    return [...this.mounts].map((path) => `1 1 0:1 ${this.mountRoot} ${path} rw - tmpfs none rw`).join('\n');
   }
 
   handle({ name, request, stream }: ReceivedCall): void {

@@ -1,7 +1,7 @@
 /** Mounts and unmounts CSI volumes through the node service of their plugins. See DESIGN.md. */
 import { createHash } from 'node:crypto';
 import { mkdir, readFile, realpath, rmdir } from 'node:fs/promises';
-import { dirname, join, resolve } from 'node:path';
+import { basename, dirname, join, resolve } from 'node:path';
 import { findErrno, getErrorMessage } from '../../../base/error.js';
 import { retry } from '../../../base/system/retry.js';
 import { CsiError, callCsiPlugin } from '../../../csi/call-plugin.js';
@@ -86,8 +86,9 @@ class CsiNodeProtocol implements MountProtocol<CsiVolumeRequest> {
     const directory = await this.#findMount(volume, 'target');
     if (directory === undefined)
       throw new Error(
-        `the plugin reported success, but the agent sees no mount at ${join(volume.id, 'target')}. If the plugin runs in a container, give it ${dirname(volume.id)} at the same path as a shared mount (rshared)`,
+        `the agent sees no mount after NodePublishVolume. Give the plugin's container a shared mount (rshared) of ${dirname(volume.id)}`,
       );
+    await this.#rejectUnstagedBind(volume);
     const takesOwnership = inUse === undefined && !settings.readOnly && request.owner?.uid !== 0;
     await checkAndChown(directory, takesOwnership ? request.owner : undefined);
     return { directory, settings };
@@ -148,6 +149,16 @@ class CsiNodeProtocol implements MountProtocol<CsiVolumeRequest> {
     await this.#requireUnmounted(volume, 'staging');
   }
 
+  /** A plugin that wrongly believes that a volume is still staged binds the empty staging directory to the target. */
+  async #rejectUnstagedBind({ id }: MountedVolume): Promise<void> {
+    // The fourth field of a mount is the path of its source within the source's file system.
+    const sources = (await this.#readMountTable()).split('\n').map((line) => line.split(' ')[3]);
+    if (sources.some((source) => source?.endsWith(`/${basename(id)}/staging`)))
+      throw new Error(
+        "the plugin published an empty directory of the local disk, because the volume is not staged. Check the plugin's log, and start the task again",
+      );
+  }
+
   async #requireUnmounted(volume: MountedVolume, name: string): Promise<void> {
     const left = await this.#findMount(volume, name);
     if (left !== undefined) throw new Error(`the plugin left ${left} mounted. Check the plugin's log, or unmount it`);
@@ -159,8 +170,11 @@ class CsiNodeProtocol implements MountProtocol<CsiVolumeRequest> {
    */
   async #findMount({ id }: MountedVolume, name: string): Promise<string | undefined> {
     const path = join(await realpath(id).catch(() => id), name);
-    const table = await (this.options.readMountTable?.() ?? readFile('/proc/self/mountinfo', 'utf8'));
-    return mountPointsBelow(table, path).find((found) => name === '' || found === path);
+    return mountPointsBelow(await this.#readMountTable(), path).find((found) => name === '' || found === path);
+  }
+
+  #readMountTable(): Promise<string> {
+    return this.options.readMountTable?.() ?? readFile('/proc/self/mountinfo', 'utf8');
   }
 
   /** Repeats a call that has no final result, such as one to a plugin that is restarting. */

@@ -51,7 +51,7 @@ export class UnmountRetries {
     const fields = { containerId, reason: failures.map(({ reason }) => reason).join('; ') };
     if (failures.length === 0) return this.forget(containerId);
     if (tries < (areAllUnmounted ? MAX_ATTEMPTS_IF_UNMOUNTED : this.maxAttempts)) {
-      this.logger.warn(fields, 'the volume driver failed to unmount a volume; retrying');
+      this.logger.warn(fields, 'the volume driver or CSI plugin failed to unmount a volume; retrying');
       return this.#pause(containerId, tries);
     }
     if (areAllUnmounted) this.logger.info(fields, 'treating a volume as unmounted: nothing is mounted at its path');
