@@ -35,7 +35,7 @@ test.for([
   expect(passed).toEqual(expect.arrayContaining(['should work', 'should be idempotent', 'should remove target path']));
   expect(passed.includes('should fail when no staging target path is provided')).toBe(hasStaging);
   expect(mountsBelow(provider.dir)).toEqual([]);
-  expect(await provider.connectedDisks()).toEqual([]);
+  expect(provider.connectedDisks()).toEqual([]);
 });
 
 test('a detach cuts off a node that still has the disk mounted, and the next node reads its earlier writes', async () => {
@@ -54,5 +54,5 @@ test('a detach cuts off a node that still has the disk mounted, and the next nod
   const second = await mountOn(await provider.startPlugin('a2'));
   expect(() => writeFileSync(first, 'after', { flush: true })).toThrow('EIO');
   expect(readFileSync(second, 'utf8')).toBe('before');
-  expect(await provider.connectedDisks()).toHaveLength(2);
+  expect(provider.connectedDisks()).toHaveLength(2);
 });

@@ -48,7 +48,7 @@ async function untilWrites(machine: Machine, writer: string): Promise<void> {
 }
 
 async function untilNothingIsMounted(): Promise<void> {
-  const isClean = async () => [...mountsOf(a1), ...mountsOf(a2), ...(await provider.connectedDisks())].length === 0;
+  const isClean = () => [...mountsOf(a1), ...mountsOf(a2), ...provider.connectedDisks()].length === 0;
   await until('no volume is mounted in any mount namespace', isClean, { explain });
 }
 
@@ -62,9 +62,7 @@ async function startMachine(name: string, hasStaging: boolean): Promise<Machine>
 }
 
 beforeAll(async () => {
-  // The file's own mount namespace starts with private mounts. On a host, systemd makes them shared.
-  expect(process.env.MESOCTL_TEST_PRIVATE_NETWORK).toBe('1');
-  await execa('mount', ['--make-rshared', '/']);
+  // This file's mount namespace has private mounts, so no unmount propagates to a copy that a container has inherited.
   const args = ['--services', '--services-port', '0', '--allocation-interval', '100ms'];
   cluster = await startCluster({ agents: 0, master: { args } });
   a1 = await startMachine('a1', true);
@@ -179,7 +177,11 @@ describe('a framework', () => {
     await until('the file exists', () => readdirSync(assertPresent(mountsOf(a1)[0], 'a mount')).includes('file'));
     await start(a1, 'exec sleep 1000', 'staying');
     await kill(writer);
-    await expect.poll(() => provider.connectedDisks()).toEqual([expect.stringContaining('staying')]);
+    const unstaged = await until('the plugin has answered NodeUnstageVolume', () =>
+      a1.plugin.nodeLog('moving').find(({ method, status }) => method === 'NodeUnstageVolume' && status !== undefined),
+    );
+    expect(unstaged).toMatchObject({ status: 'OK' });
+    expect(provider.connectedDisks()).toEqual(['staying']);
     await a2.plugin.attach('moving');
     await expectSuccess(a2, 'grep -qx kept data/file', 'moving');
     await expect.poll(() => successesOf(a2, 'moving')).toEqual(['NodePublishVolume', 'NodeUnpublishVolume']);

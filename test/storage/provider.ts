@@ -1,11 +1,20 @@
 /** Runs the test plugin for each node of one storage provider, and acts as that provider's administrator. */
-import { existsSync, mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import {
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import { promisify } from 'node:util';
 import { execa } from 'execa';
 import type { Json } from '../harness/api.mjs';
-import { StartedProcess, sweep, until } from '../harness/process.mjs';
+import { findProcesses, StartedProcess, sweep, until } from '../harness/process.mjs';
 import { PLUGIN_LIBRARIES } from './install-csi.js';
 import { loadCsi } from './plugin/grpc.mjs';
 
@@ -128,10 +137,14 @@ export class Provider {
     return plugin;
   }
 
-  /** Resolves with the files of the provider's loop devices. A device exists while any mount namespace has its disk. */
-  async connectedDisks(): Promise<string[]> {
-    const { stdout } = await execa('sh', ['-c', 'cat /sys/block/loop*/loop/backing_file'], { reject: false });
-    return stdout.split('\n').filter((path) => path.startsWith(this.dir));
+  /** Returns the IDs of the disks whose nbdfuse is running. It exits once no mount namespace has the disk mounted. */
+  connectedDisks(): string[] {
+    const nodes = join(this.dir, 'nodes');
+    // A recursive listing could stat a FUSE mount whose disk has been detached.
+    return readdirSync(nodes)
+      .flatMap((node) => readdirSync(join(nodes, node)).map((name) => join(node, name)))
+      .filter((file) => file.endsWith('.pid') && findProcesses(join(nodes, file)).length > 0)
+      .map((file) => basename(file, '.pid'));
   }
 
   /** Unmounts what a failed test has left below `workDirs`, and removes the plugins and their disks. */

@@ -66,6 +66,8 @@ export function createNodeService(disks, nodeId, hasStaging) {
   async function disconnect(id) {
     const pid = Number(readFileSync(pathOf(id, 'pid'), 'utf8'));
     await unmount(pathOf(id, 'nbd'), '--lazy');
+    // Removing the mount point detaches the copies of this FUSE mount in other mount namespaces.
+    rmSync(pathOf(id, 'nbd'), { force: true });
     await waitUntil(`no mount namespace uses the disk ${id}`, () => !isRunning(pid));
   }
 
