@@ -8,7 +8,7 @@ import { callAgent, Framework, Task } from '../e2e/agent-fixture.js';
 import { requestApi, running, setSecret, waitForScheduler } from '../e2e/services-fixture.js';
 import { get, type Json, offered, postJson, scalars, TERMINAL_STATES } from '../harness/api.mjs';
 import { type Cluster, type Daemon, startCluster } from '../harness/cluster.mjs';
-import { until } from '../harness/process.mjs';
+import { mesoctlPath, until } from '../harness/process.mjs';
 import { CAPABILITY, mountsBelow, PLUGIN_NAME, type Plugin, Provider } from './provider.js';
 
 interface Machine {
@@ -327,4 +327,9 @@ test('a Marathon app with external.provider csi keeps its data when its task is 
 
   await requestApi(api, '/v2/apps/orders', undefined, 'DELETE');
   await untilNothingIsMounted();
+});
+
+test('agent show lists the plugin', async () => {
+  const { stdout } = await execa(mesoctlPath, ['agent', 'show', 'a1', '--master', cluster.master.address]);
+  expect(/^CSI plugins +(.*)$/im.exec(stdout)?.[1]).toBe(PLUGIN_NAME);
 });
