@@ -77,8 +77,9 @@ export class Singularity {
       args: [...JAVA_OPTIONS, `-Djava.io.tmpdir=${scratchDir}`, '-jar', jar, 'server', config],
       cwd: scratchDir,
     });
-    await this.waitFor('Singularity has read the agents from the leader', async () => {
-      return (await this.get('/agents?state=ACTIVE')).length > 0;
+    // It stores the agents one by one, and meanwhile refuses a request that needs more than it has.
+    await this.waitFor('Singularity has read all agents from the leader', async () => {
+      return (await this.get('/agents?state=ACTIVE')).length === this.cluster.daemons.agents.length;
     });
   }
 
