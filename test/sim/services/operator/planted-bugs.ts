@@ -43,9 +43,9 @@ function after(policy: Partial<Policy>, ...actions: readonly Action[]): Scenario
 const CHECKS_IN_PLACE: PlantedBug['changes'] = [
   {
     file: '../spec/configuration.ts',
-    from: 'return Object.fromEntries(Object.entries(spec)',
-    to: `const healthChecks = spec.healthChecks.filter(({ protocol }) => protocol === 'COMMAND');
-      return Object.fromEntries(Object.entries({ ...spec, healthChecks })`,
+    from: 'Object.fromEntries(Object.entries(spec)',
+    to: `Object.fromEntries(Object.entries({
+      ...spec, healthChecks: spec.healthChecks.filter(({ protocol }) => protocol === 'COMMAND') })`,
   },
   {
     file: 'rollouts/change-app.ts',
