@@ -15,7 +15,7 @@ import type { IncomingMessage, ServerResponse } from 'node:http';
 import { createServer } from 'node:https';
 import { join } from 'node:path';
 import { digestOf } from '../../contract/images/saved-image.js';
-import { standInArchive } from './stand-ins.js';
+import { listStandInArchives, standInArchive } from './stand-ins.js';
 
 export const HUB_HOST = 'registry-1.docker.io';
 const MEDIA_TYPE = 'application/vnd.oci.image';
@@ -31,8 +31,8 @@ export async function startMirror(ip: string, certsDir: string, extraImages: Ext
   mkdirSync(join(certsDir, HUB_HOST), { recursive: true });
   const request = `req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=${HUB_HOST} -addext subjectAltName=DNS:${HUB_HOST}`;
   execFileSync('openssl', [...request.split(' '), '-keyout', key, '-out', cert], { stdio: 'ignore' });
-  // Extracting a large image during a request would exceed the client's timeout.
-  for (const archive of extraImages.values()) extract(archive);
+  // Building or extracting a large image during a request would exceed the client's timeout.
+  for (const archive of [...extraImages.values(), ...listStandInArchives()]) extract(archive);
   const blobs = new Map<string, string>();
   const server = createServer({ key: readFileSync(key), cert: readFileSync(cert) }, (req, res) =>
     serve(extraImages, blobs, req, res),

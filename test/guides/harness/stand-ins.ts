@@ -75,3 +75,8 @@ export function standInArchive(image: string): string | undefined {
   if (!Object.hasOwn(STAND_INS, name)) return undefined;
   return join(buildServerImages({ images: STAND_INS, packages: [], source: import.meta.filename }), `${name}.tar`);
 }
+
+/** Builds all stand-ins unless they are cached, and returns their archives. */
+export function listStandInArchives(): readonly string[] {
+  return Object.keys(STAND_INS).flatMap((name) => standInArchive(name) ?? []);
+}
