@@ -172,3 +172,10 @@ it('takes the backup of a volume that has never had a file only by its ID', () =
     'a1',
   ]);
 });
+
+it('restores a shared volume once if several of its copies are lost, in place of the last', () => {
+  const lost = (generation: number) => ({ state: 'lost', data: { id: 'd', generation } }) as const;
+  const owners = [owner(SHARED, { a: lost(1), b: lost(3), c: lost(2) })];
+  const steps = planRestore({ name: SHARED, role: 'shop', secret: '', owners }, [saved('a1', SHARED)], {});
+  expect(steps.map(({ target }) => target?.reference)).toEqual([`${SHARED}/b`]);
+});

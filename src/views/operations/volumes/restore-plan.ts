@@ -214,7 +214,10 @@ function findTargets(candidates: Candidates): readonly VolumeRow[] {
     insteadOf !== undefined && owner.rows.some(({ instanceId }) => instanceId === insteadOf);
   const lost = instancesOf(owner.rows.filter((row) => row.state === 'lost' && !isMoveTarget(row)));
   const all = instancesOf([...lost, ...usable]);
-  if (usable.length === 0) return lost;
+  // A shared volume is restored once, in place of the last of its lost copies.
+  const generationOf = ({ data }: VolumeRow) => data?.generation ?? 0;
+  if (usable.length === 0)
+    return isShared(owner) ? lost.sort((a, b) => generationOf(b) - generationOf(a)).slice(0, 1) : lost;
   if (all.length === 1 || isShared(owner)) return usable;
   // An older spare stays as it is if the instances in use get their own backups. Any other restore could overwrite it, or
   // give its backup to none.
