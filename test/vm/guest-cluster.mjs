@@ -169,9 +169,16 @@ function limitsOf(limits) {
   return Object.fromEntries(texts);
 }
 
-/** The v2 cgroup that holds the container's limits. */
+/** The v2 cgroup that holds the container's limits. It is empty if the container has ended already, as a memory hog may. */
 function cgroupOf(pid) {
-  const path = /^0::(.*)$/m.exec(readFileSync(`/proc/${pid}/cgroup`, 'utf8'))?.[1];
+  let text;
+  try {
+    text = readFileSync(`/proc/${pid}/cgroup`, 'utf8');
+  } catch (error) {
+    if (error.code === 'ENOENT' || error.code === 'ESRCH') return '';
+    throw error;
+  }
+  const path = /^0::(.*)$/m.exec(text)?.[1];
   let dir = `/sys/fs/cgroup${path}`;
   while (!existsSync(`${dir}/memory.max`) && dir !== '/sys/fs/cgroup') dir = dir.slice(0, dir.lastIndexOf('/'));
   return dir;
