@@ -71,6 +71,11 @@ const FEATURES = {
     remedy: 'it advertises an IPv6 address, so restart it with an IPv4 address in --ip or --advertise-ip',
   },
   'reached-scopes': { mustBeReported: true, use: 'reaches', remedy: 'upgrade it and the masters to 0.4.0 or later' },
+  'network-volumes': {
+    mustBeReported: true,
+    use: 'volumes with a class',
+    remedy: 'run version 0.5.0 or later as root, with the plugin in its --csi-plugin-config-dir',
+  },
   'backup-reads': { mustBeReported: true, use: 'listing and restoring backups in the web UI' },
 } as const satisfies Record<string, FeatureRow>;
 

@@ -31,6 +31,7 @@ const FIELD_USES: Readonly<Record<keyof SchedulerAgent, 'agent' | 'group' | 'unu
   hasPendingOperations: 'unused',
   reserved: 'unused',
   volumes: 'unused',
+  storage: 'unused',
 };
 const FIELDS = Object.keys(FIELD_USES) as readonly (keyof SchedulerAgent)[];
 const GROUP_FIELDS = FIELDS.filter((field) => FIELD_USES[field] === 'group');

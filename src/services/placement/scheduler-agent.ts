@@ -2,6 +2,7 @@
 
 import type { AgentFeatures } from '../../wire/agent-features.js';
 import type * as mesos from '../../wire/gen/mesos.js';
+import type { AgentStorage } from '../../wire/network-volumes.js';
 import type { VolumeIdentity } from '../../wire/volume-identity.js';
 import type { TaskSize } from '../records/queues.js';
 
@@ -44,6 +45,8 @@ export interface SchedulerAgent extends AgentSupport {
   readonly reserved?: readonly mesos.Resource[] | undefined;
   /** The identities of the agent's persistent volumes. Undefined if the agent is away, or it or the master is older than 0.5.0. */
   readonly volumes?: readonly VolumeIdentity[] | undefined;
+  /** The agent's CSI nodes and network mounts. Undefined if `volumes` is, or if the agent has neither. */
+  readonly storage?: AgentStorage | undefined;
   /** True if `reserved` includes the effect of operations that the agent has not confirmed. */
   readonly hasPendingOperations?: boolean | undefined;
   readonly region?: string | undefined;

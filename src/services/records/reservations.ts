@@ -6,6 +6,7 @@ import type { VolumeIdentity } from '../../wire/volume-identity.js';
 import type { ArchivedVersion, DataVersion } from '../../wire/volume-transfer.js';
 import { uuidOf } from './instance-id.js';
 import type { InstancePlacement } from './instances.js';
+import { findNetworkHold, type MoveObstacle, type NetworkVolume, type ReservationMove } from './network-volumes.js';
 
 export type ReservationState =
   /** Stored, but the agent has not confirmed that it created the volumes. */
@@ -54,6 +55,10 @@ export interface Reservation {
   readonly data?: DataVersion | undefined;
   /** What the agent has reported about each volume. A volume of an agent before 0.5.0 has no entry. */
   readonly identities?: readonly KnownIdentity[] | undefined;
+  /** The volumes that are on network storage. Never empty. */
+  readonly networkVolumes?: readonly NetworkVolume[] | undefined;
+  /** Set while the reservation moves with its network volumes, or with those of its shared volume set. */
+  readonly move?: ReservationMove | undefined;
   /** The generations that an import has skipped. The content lacks what was written between them. */
   readonly gap?: { readonly after: number; readonly before: number } | undefined;
   /** True for an outdated copy, or a spare that was lost while in use, with writes that its replacement may lack. */
@@ -176,6 +181,10 @@ export interface ReservationStatus extends Reservation {
   readonly hasVanished?: true | undefined;
   /** Undefined if there is none. */
   readonly losses?: readonly OpenLoss[] | undefined;
+  /** True if the agent is unreachable or gone, and may still have one of the network volumes mounted. */
+  readonly isStranded?: true | undefined;
+  /** Set while the reservation has to move, and has nowhere to go. */
+  readonly moveObstacle?: MoveObstacle | undefined;
   /** Set while the reservation is too small for its app. */
   readonly resize?: ResizeStatus | undefined;
 }
@@ -224,6 +233,8 @@ export function dataVersionOf({ appId, data, instanceId, lineage }: Reservation)
  */
 export function dataHoldOf(reservation: ReservationStatus) {
   if (reservation.restoreHold !== undefined) return 'unverified';
+  const networkHold = findNetworkHold(reservation);
+  if (networkHold !== undefined) return networkHold;
   if (reservation.isMissing) return 'missing';
   if (reservation.isOutdated) return 'outdated';
   if (reservation.state === 'lost') return 'lost';

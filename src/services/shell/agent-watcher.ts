@@ -13,6 +13,7 @@ import type * as maintenance from '../../wire/gen/maintenance.js';
 import type * as extension from '../../wire/gen/mesoctl-api.js';
 import { int64ToNumber } from '../../wire/int64.js';
 import { machineKey } from '../../wire/machine-key.js';
+import { readStorageReport } from '../../wire/network-volumes.js';
 import { countRestores } from '../../wire/restore-count.js';
 import type { ServicesEvent } from '../core/protocol/protocol.js';
 import type { SchedulerAgent } from '../placement/scheduler-agent.js';
@@ -173,6 +174,7 @@ export class AgentWatcher {
       features: featuresOfApiAgent(agent),
       reserved: agent.labeled_reservations ?? (this.#reportsReservations ? [] : undefined),
       volumes: volumesOf(agent),
+      storage: agent.volume_identities && readStorageReport(agent.volume_identities),
       hasPendingOperations: agent.has_pending_operations,
       region: domain?.fault_domain?.region.name,
       zone: domain?.fault_domain?.zone.name,

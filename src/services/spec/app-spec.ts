@@ -71,6 +71,8 @@ export interface TaskTemplate extends ImageSettings {
   readonly container?: AppContainer | undefined;
   /** Mounts of the project's shared volumes. Never empty. Marathon responses omit it. */
   readonly sharedVolumes?: readonly SharedVolumeMount[] | undefined;
+  /** The storage class of each persistent volume that has one, by the volume's name. Never empty. */
+  readonly volumeClasses?: Readonly<Record<string, string>> | undefined;
   readonly healthChecks: readonly HealthCheck[];
   readonly check?: AppCheck | undefined;
   readonly taskKillGracePeriodSeconds?: number | undefined;

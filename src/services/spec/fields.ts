@@ -56,6 +56,7 @@ export const APP_FIELDS = {
   rollout: { hidden: 'extension', inPlace: true },
   // This needs no level, because a scheduler that ignores the field does not check requests either.
   requestCheck: { hidden: 'native', inPlace: true },
+  volumeClasses: { hidden: 'native', level: 8, feature: 'class' },
   volumeProtection: { hidden: 'native', inPlace: true, level: 8, feature: 'protect' },
   hasMembers: { hidden: 'native', inPlace: true, level: 8, feature: 'members' },
   leader: { hidden: 'native', inPlace: true, level: 8 },

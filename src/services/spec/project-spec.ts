@@ -60,6 +60,8 @@ export interface ProjectVolume {
   readonly allowsRollback: boolean;
   /** True if the data matters, false for a cache, and undefined if the file does not say. */
   readonly protect?: boolean | undefined;
+  /** The storage class, if the volume is on network storage. */
+  readonly storageClass?: string | undefined;
 }
 
 export interface ReleaseSettings {

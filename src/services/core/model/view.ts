@@ -20,6 +20,7 @@ import type {
   SharedVolumeStatus,
 } from '../../records/reservations.js';
 import type { KnownIngress, LostIngress } from '../../records/routes.js';
+import type { StorageClass } from '../../records/storage-classes.js';
 import type { UnreachableWriter } from '../../records/unreachable-writers.js';
 import type { AppSpec } from '../../spec/app-spec.js';
 import type { AppTableView } from './app-table.js';
@@ -56,6 +57,7 @@ export interface ServicesView {
   readonly deployments: ReadonlyMap<string, Deployment>;
   /** The projects by name, without those that only await adoption (`state/projects.ts`). */
   readonly projects: ReadonlyMap<string, Project>;
+  readonly storageClasses: ReadonlyMap<string, StorageClass>;
   readonly scopes: ScopeIndexView;
   readonly secrets: SecretCatalogView;
   readonly teams: Teams;

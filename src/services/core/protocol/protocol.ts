@@ -6,6 +6,7 @@
 
 import type { BoundRoles } from '../../../security/rules/shares.js';
 import type { Teams } from '../../../security/rules/teams.js';
+import type { ControllerCall, ControllerResult } from '../../../wire/csi-controller.js';
 import type * as claims from '../../../wire/gen/mesoctl-claims.js';
 import type { TaskDigest } from '../../../wire/gen/mesoctl-digests.js';
 import type { ScopeID } from '../../../wire/gen/mesoctl-scopes.js';
@@ -165,6 +166,8 @@ export type ServicesEvent =
       /** Why an agent could not pull the image in time. Agents that are disconnected or too old to pull ahead are skipped. */
       readonly failure?: string | undefined;
     }
+  /** The outcome of a `call-controller` effect. Each effect has exactly one, unless the term ends first. */
+  | { readonly kind: 'controller-result'; readonly id: string; readonly result: ControllerResult }
   | JobEvent
   | { readonly kind: 'tick' };
 
@@ -321,6 +324,17 @@ type ServicesOperation =
   | { readonly type: 'dismiss-volume'; readonly appId: string; readonly instanceId: string; readonly volumeId: string }
   /** Enlarges a shared volume to `size` MB, without a release. */
   | { readonly type: 'grow-volume'; readonly appId: string; readonly size: number }
+  /** Records the operator's word that a machine is switched off, which releases its network volumes. */
+  | { readonly type: 'power-off'; readonly agentId: string }
+  /** Replaces the network volume `name` of a stopped service by one that exists at the provider. The former one stays there. */
+  | {
+      readonly type: 'adopt-volume';
+      readonly appId: string;
+      readonly instanceId: string;
+      readonly name: string;
+      readonly providerId: string;
+      readonly context?: Readonly<Record<string, string>> | undefined;
+    }
   /** Announces that a live volume export may pause the tasks of an app or shared volume for up to `maxPauseMs`. */
   | { readonly type: 'expect-pause'; readonly appId: string; readonly maxPauseMs: number }
   | { readonly type: 'evacuate'; readonly agentId: string; readonly action: EvacuationAction }
@@ -398,6 +412,13 @@ export type ServicesEffect =
       readonly agentIds: readonly string[];
       readonly spec: AppSpec;
       readonly imageDigests: ImageDigests | undefined;
+    }
+  /** Calls the controller service of a CSI plugin. `id` is repeated in the `controller-result` event. */
+  | {
+      readonly type: 'afterPersist';
+      readonly kind: 'call-controller';
+      readonly id: string;
+      readonly call: ControllerCall;
     }
   /** The names, ports or backends of these scopes may have changed. It precedes the step's `accept` effects. */
   | { readonly type: 'afterPersist'; readonly kind: 'scopes-changed'; readonly ids: readonly ScopeID[] }

@@ -22,6 +22,7 @@ import {
   type SharedVolumeStatus,
 } from '../../records/reservations.js';
 import type { LostIngress } from '../../records/routes.js';
+import type { StorageClass } from '../../records/storage-classes.js';
 import type { UnreachableWriter } from '../../records/unreachable-writers.js';
 import type { AppSpec } from '../../spec/app-spec.js';
 import { hasPersistentVolumes, persistentVolumesOf } from '../../spec/app-traits.js';
@@ -97,6 +98,7 @@ export class ServicesState implements ServicesView {
   readonly deletions = new DeletionLog();
   readonly deployments = new Map<string, Deployment>();
   readonly projects = new Map<string, Project>();
+  readonly storageClasses = new Map<string, StorageClass>();
   readonly servicePorts = new ServicePorts();
   readonly fixedHostPorts = new FixedHostPorts();
   readonly routeOwners = new RouteOwners(() => this.teams);

@@ -1,0 +1,128 @@
+/** Volumes on network storage, as the scheduler stores and reports them. See src/services/core/storage/DESIGN.md. */
+
+import type { ProviderVolume } from '../../wire/csi-controller.js';
+import type { MountFault, StringMap } from '../../wire/network-volumes.js';
+import type { StorageClass } from './storage-classes.js';
+
+/** What the scheduler is doing with a volume. It stores each step before it makes that step's call. */
+export type NetworkVolumeStep =
+  /** Attached nowhere. */
+  | 'free'
+  | 'creating'
+  | 'expanding'
+  | 'attaching'
+  | 'mounting'
+  /** Mounted on the reservation's agent, whether or not a task runs. */
+  | 'held'
+  /** Its tasks are stopping, or its agent is unmounting it. */
+  | 'releasing'
+  | 'detaching'
+  | 'deleting';
+
+export type NetworkVolumeState = NetworkVolumeStep | 'stranded';
+
+/** A volume with a class. It keeps the settings that its class had when it was created. */
+export interface NetworkVolume extends Pick<StorageClass, 'fsType' | 'parameters' | 'plugin'> {
+  /** The volume's name in the definition. */
+  readonly name: string;
+  /** The persistence id. */
+  readonly id: string;
+  readonly className: string;
+  /** The largest size that a definition has asked for, in MB. */
+  readonly size: number;
+  readonly step: NetworkVolumeStep;
+  /** Undefined until CreateVolume has succeeded. */
+  readonly provider?: ProviderVolume | undefined;
+  /** The size and place that CreateVolume was called with. A repeated call must have the same. */
+  readonly creation?: { readonly size: number; readonly topology: StringMap } | undefined;
+  /** The CSI node ID of every attachment that may exist. */
+  readonly nodeIds?: readonly string[] | undefined;
+  /** The nodes from which the volume was detached most recently, where a late call may have attached it again. */
+  readonly formerNodeIds?: readonly string[] | undefined;
+  readonly publishContext?: StringMap | undefined;
+  /** The epoch of the last confirmed mount. */
+  readonly epoch?: number | undefined;
+  /** The epoch of the mount that is being attempted. */
+  readonly nextEpoch?: number | undefined;
+  /** True from `volume adopt` until the first confirmed mount. */
+  readonly isAdopted?: true | undefined;
+  /** The agents on which the volume has failed to mount since it was last held. */
+  readonly failedAgentIds?: readonly string[] | undefined;
+  /** The last failure. The success of the same operation clears it. */
+  readonly failure?: NetworkVolumeFailure | undefined;
+}
+
+export interface NetworkVolumeFailure {
+  readonly operation: 'attach' | 'create' | 'delete' | 'detach' | 'expand' | 'mount' | 'unmount';
+  /** The cause and the fix. It quotes the plugin. */
+  readonly message: string;
+  /** When the operation first failed, in Unix ms. */
+  readonly since: number;
+  /** The host for which the operation failed. */
+  readonly host: string;
+  /** Failed mounts only. */
+  readonly fault?: MountFault | undefined;
+}
+
+export type MoveCause =
+  /** The agent is being drained or evacuated. */
+  | 'drain'
+  | 'maintenance'
+  | 'constraints'
+  /** The agent has no room for an update. */
+  | 'room'
+  | 'mount-failure'
+  /** The agent is unreachable or gone, and cannot write to the volumes any more. */
+  | 'agent-lost';
+
+export interface ReservationMove {
+  readonly cause: MoveCause;
+  /** The agent on which the resources are reserved before the old ones are released. */
+  readonly agentId: string;
+  readonly host: string;
+  /** When the destination was chosen, in Unix ms. */
+  readonly since: number;
+  /** True once the destination has the resources. No task starts from then on, and running ones are stopped. */
+  readonly isLeaving?: true | undefined;
+}
+
+/** Why a reservation that has to move stays where it is. */
+export interface MoveObstacle {
+  readonly cause: MoveCause;
+  /**
+   * `local-data`: the instance or its set also has a local volume or a host path. `no-agent`: no other available agent has
+   * the plugin, is in the volume's topology and meets the constraints. `no-room`: those that do lack resources or are at
+   * their limit of volumes. `mount-failures`: the volume has failed to mount on three agents.
+   */
+  readonly kind: 'local-data' | 'mount-failures' | 'no-agent' | 'no-room';
+  /** The volume's topology, such as "zone=fsn1", if it has one. */
+  readonly topology?: string | undefined;
+  /** For `no-room`: an agent and what it lacks, as a clause such as "node-2 lacks 2 CPUs". */
+  readonly shortage?: string | undefined;
+}
+
+interface NetworkFacts {
+  readonly networkVolumes?: readonly NetworkVolume[] | undefined;
+  readonly move?: ReservationMove | undefined;
+  readonly isStranded?: true | undefined;
+}
+
+/** Whether an agent may have the volume mounted, so that no other may get it without a proof. */
+export function mayBeMounted({ step }: NetworkVolume): boolean {
+  return step === 'mounting' || step === 'held' || step === 'releasing';
+}
+
+export function networkStateOf({ isStranded }: NetworkFacts, volume: NetworkVolume): NetworkVolumeState {
+  return isStranded && mayBeMounted(volume) ? 'stranded' : volume.step;
+}
+
+/**
+ * Returns why no task may start on a reservation with network volumes: its agent may still have them mounted and is out of
+ * contact, they are on their way to another agent, one does not have the expected data, or one is not mounted yet.
+ */
+export function findNetworkHold({ isStranded, move, networkVolumes = [] }: NetworkFacts) {
+  if (isStranded) return 'stranded';
+  if (networkVolumes.some(({ failure }) => failure?.fault === 'wrong-data')) return 'wrong-data';
+  if (move?.isLeaving) return 'moving';
+  return networkVolumes.every(({ step }) => step === 'held') ? undefined : 'unmounted';
+}
