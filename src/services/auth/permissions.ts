@@ -287,6 +287,10 @@ export class Permissions {
     return this.#may('import_volumes') ? undefined : this.#describeLevel('import or restore volumes', 'operate');
   }
 
+  whyNotAdminister(what: string): string | undefined {
+    return this.isAdmin ? undefined : this.#describeLevel(what, 'admin');
+  }
+
   #describeLevel(what: string, needed: string): string {
     return `${this.#name} may not ${what}: level ${needed} is required, but the account has level ${levelNameOf(this.caller)}`;
   }
