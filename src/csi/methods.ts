@@ -17,13 +17,17 @@ export interface CsiVolumeFields {
   /** Mesos' message has the same field numbers as that of CSI. */
   readonly volume_capability: VolumeCapability;
   readonly volume_context?: StringMap | undefined;
+  /** The result of ControllerPublishVolume. */
+  readonly publish_context?: StringMap | undefined;
   readonly secrets?: StringMap | undefined;
 }
 
 /** The number of the node capability that requires NodeStageVolume and NodeUnstageVolume. */
 export const STAGE_UNSTAGE_VOLUME = 1;
+/** The number of the node capability that offers NodeExpandVolume. */
+export const EXPAND_VOLUME = 3;
 
-function scalar(no: number, name: string, type: 'bool' | 'int32' | 'string' = 'string'): Field {
+function scalar(no: number, name: string, type: 'bool' | 'int32' | 'int64' | 'string' = 'string'): Field {
   return { no, name, label: 'optional', kind: 'scalar', scalar: type };
 }
 
@@ -65,6 +69,7 @@ export const NodeGetCapabilities = method<Empty, { capabilities?: { rpc?: { type
 
 export const NodeStageVolume = method<CsiVolumeFields & { staging_target_path: string }>('Node', 'NodeStageVolume', [
   scalar(1, 'volume_id'),
+  stringMap(2, 'publish_context'),
   scalar(3, 'staging_target_path'),
   nested(4, 'volume_capability', VolumeCapability.fields),
   stringMap(5, 'secrets'),
@@ -75,6 +80,7 @@ export const NodePublishVolume = method<
   CsiVolumeFields & { staging_target_path: string | undefined; target_path: string; readonly: boolean }
 >('Node', 'NodePublishVolume', [
   scalar(1, 'volume_id'),
+  stringMap(2, 'publish_context'),
   scalar(3, 'staging_target_path'),
   scalar(4, 'target_path'),
   nested(5, 'volume_capability', VolumeCapability.fields),
@@ -93,3 +99,32 @@ export const NodeUnstageVolume = method<{ volume_id: string; staging_target_path
   'NodeUnstageVolume',
   [scalar(1, 'volume_id'), scalar(2, 'staging_target_path')],
 );
+
+export const NodeGetInfo = method<
+  Empty,
+  { node_id?: string; max_volumes_per_node?: bigint | number; accessible_topology?: { segments?: StringMap } }
+>(
+  'Node',
+  'NodeGetInfo',
+  [],
+  [
+    scalar(1, 'node_id'),
+    scalar(2, 'max_volumes_per_node', 'int64'),
+    nested(3, 'accessible_topology', [stringMap(1, 'segments')]),
+  ],
+);
+
+export const NodeExpandVolume = method<
+  Pick<CsiVolumeFields, 'volume_capability' | 'volume_id'> & {
+    volume_path: string;
+    capacity_range: { required_bytes: number };
+    staging_target_path: string | undefined;
+  }
+>('Node', 'NodeExpandVolume', [
+  scalar(1, 'volume_id'),
+  scalar(2, 'volume_path'),
+  nested(3, 'capacity_range', [scalar(1, 'required_bytes', 'int64')]),
+  scalar(4, 'staging_target_path'),
+  nested(5, 'volume_capability', VolumeCapability.fields),
+  stringMap(6, 'secrets'),
+]);
