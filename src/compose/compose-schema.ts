@@ -274,6 +274,7 @@ export const VOLUME_KEYS = {
   [EXTENSION_KEY]: z.looseObject({
     size: parsed((written) => parseSize(written, { bareBytes: 2 ** 20 })).optional(),
     driver: text.optional(),
+    class: text.optional(),
     protect: flag.optional(),
   }),
 };

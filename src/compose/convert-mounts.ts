@@ -204,6 +204,11 @@ export class MountConverter {
     const { driver = volume.driver || 'local', size, ...keys } = volume[EXTENSION_KEY] ?? {};
     const implied = `${composeName}_${source}`;
     const name = typeof external === 'object' ? external.name : given || (external ? source : implied);
+    const definition = context.root.at('volumes', source);
+    if (keys.class !== undefined && (driver !== 'local' || Object.values(driver_opts).some(Boolean)))
+      return definition
+        .at(EXTENSION_KEY, 'class')
+        .fail('the class provides the storage of this volume: remove "driver" and "driver_opts", or this key');
     if (driver !== 'local') {
       if (context.service.kind === 'app')
         return { driver, name, options: driver_opts, ...(keys.protect !== undefined && { protect: keys.protect }) };
@@ -211,7 +216,6 @@ export class MountConverter {
         "a service that runs to completion cannot mount a driver's volume: use a volume without a driver",
       );
     }
-    const definition = context.root.at('volumes', source);
     const { device = '', o = '' } = driver_opts;
     if (/(^|,)r?bind(,|$)/.test(o) && device.startsWith('/')) return hostVolume(device, mount, context);
     if (driver_opts.type === 'tmpfs' && !external) return this.#tmpfsVolume(mount, o, definition.at('driver_opts'));

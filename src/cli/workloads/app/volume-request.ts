@@ -35,7 +35,9 @@ export function applyVolumeFlags(
 
   const mounts = new Map(Object.entries(document.volumes ?? {}).map(([path, one]) => [path, withName(path, one)]));
   const persistent = new Map(
-    [...mounts.values()].flatMap(({ disk, name = '', size }) => (size ? [[name, { disk, name, size }]] : [])),
+    [...mounts.values()].flatMap(({ name = '', read_only: _, ...keys }) =>
+      keys.size ? [[name, { ...keys, name }]] : [],
+    ),
   );
   const foreign = (foreignSetting(document, 'volumes') ?? []).filter(
     (one) => 'persistent' in one || !paths.has(one.containerPath),

@@ -67,6 +67,10 @@ export const volume = fields({
     'Names the volume. The default is the mount path, with each `/` replaced by `-`. In a pod, containers that use the same name share one volume. That shared volume is temporary unless it has a `size`.',
   ),
   disk: key(z.enum(['root', 'path', 'mount']), 'Selects the type of disk for a persistent volume.', 'root'),
+  class: key(
+    nonEmptyText,
+    'Puts the volume on the network storage of this class, so that it follows its instance to another agent. The volume needs a `size` of at least 300M, and is protected by default. Its class cannot change.',
+  ),
   host: key(
     text.startsWith('/', 'must be an absolute path on the agent'),
     "Mounts this path of the agent's file system in the container.",

@@ -388,6 +388,10 @@ const projectVolume = fields({
     'Selects the type of disk for the volume. This key requires `per_instance: true`.',
     'root',
   ),
+  class: key(
+    nonEmptyText,
+    'Puts the volume on the network storage of this class, so that it follows its services to another agent. The volume needs a `size` of at least 300M, and is protected by default. Its class cannot change.',
+  ),
   fill: key(flag, "Initializes a new volume with a copy of the image's files at the mount path.", true),
   rollback: key(
     z.literal('allow'),

@@ -38,7 +38,7 @@ import { companionChecksOf, expandLeader, withMemberDefaults } from './members.j
 import { expandPlacement } from './placement.js';
 import { defaultNetworkOf, expandAppPorts, expandEndpoints, modeOf } from './ports.js';
 import { amountOf, DURATION, PERCENTAGE, SIZE, wholeAmountOf } from './units.js';
-import { expandPodVolumes, expandProtection, expandSharedVolumes, expandTmpfs, expandVolumes } from './volumes.js';
+import { expandPodVolumes, expandSharedVolumes, expandTmpfs, expandVolumeSettings, expandVolumes } from './volumes.js';
 
 export const DEFAULT_RESOURCES = { cpus: 0.1, mem: 128, disk: 0, gpus: 0 };
 export const DEFAULT_DRAIN_SECONDS = 5;
@@ -90,7 +90,7 @@ export function expandApp(written: AppDocument, existing: AppSpec | undefined, b
     ...hostPorts,
     container: needsContainer ? { type: foreign?.type ?? 'MESOS', docker, volumes, portMappings } : undefined,
     ...{ sharedVolumes, networks: networks.own, scope, reaches: reachesOf(app), aliases, backup },
-    volumeProtection: expandProtection([[app.volumes, []]], 'app', builder),
+    ...expandVolumeSettings([[app.volumes, []]], 'app', builder),
     constraints: expandConstraints(app, builder, (constraint) => constraint.filter((word) => word !== undefined)),
     fetch: expandFetch(app, [], builder),
     healthChecks: check === undefined ? [] : [check, ...(hasMembers ? companionChecksOf(check, ports) : [])],
@@ -136,7 +136,7 @@ export function expandPod(pod: PodDocument, existing: AppSpec | undefined, build
     ...service,
     ...expandInstances(pod.instances, existing),
     ...{ containers, volumes, networks: networks.own, scheduling, dependencies: [] },
-    volumeProtection: expandProtection(
+    ...expandVolumeSettings(
       Object.entries(pod.containers).map(([name, { volumes }]) => [volumes, ['containers', name]]),
       'pod',
       builder,

@@ -75,7 +75,7 @@ function printApp(spec: AppSpec): AppDocument {
   const healthChecks = writtenChecksOf(spec);
   const { options, parameters, tmpfs } = printParameters(container);
   const { others: constraints, ...placement } = printPlacement(spec.constraints);
-  const { others: foreignVolumes, volumes } = printVolumes(container?.volumes, spec.volumeProtection);
+  const { others: foreignVolumes, volumes } = printVolumes(container?.volumes, spec);
   const ports = printAppPorts(spec);
   const foreignPorts = ports === undefined ? declaredPortsOf(spec).map(withoutForeignDefaults) : [];
   const health = healthChecks[0] && printAppHealth(healthChecks[0], declaredPortsOf(spec));
@@ -131,7 +131,7 @@ function printApp(spec: AppSpec): AppDocument {
 }
 
 function printPod(spec: AppSpec, pod: PodSpec): PodDocument {
-  const volumes = printPodVolumes(pod, spec.volumeProtection);
+  const volumes = printPodVolumes(pod, spec);
   const parts = pod.containers.map((own) => printPodContainer(spec, own, volumes.ofContainer(own)));
   const { others: constraints, ...placement } = printPlacement(spec.constraints);
   const { network, networks } = printNetworks(

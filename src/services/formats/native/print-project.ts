@@ -34,11 +34,12 @@ export function toProjectDocument(project: ProjectSpec): ProjectDocument {
   });
 }
 
-function printVolume({ allowsRollback, isFilled, perInstance, protect, size }: ProjectVolume) {
+function printVolume({ allowsRollback, isFilled, perInstance, protect, size, storageClass }: ProjectVolume) {
   const keys = {
     size: SIZE.format(size),
     per_instance: perInstance && true,
     disk: perInstance?.type,
+    class: storageClass,
     fill: isFilled,
     rollback: allowsRollback ? ('allow' as const) : undefined,
     protect,
@@ -70,8 +71,8 @@ function printService(service: ServiceSpec, project: ProjectSpec): ServiceDocume
 function printMount(written: string | VolumeKeys, path: string, { volumes }: ProjectSpec): string | VolumeKeys {
   const keys: VolumeKeys = typeof written === 'string' ? { size: written } : written;
   const { disk = 'root', name = volumeNameOfPath(path), protect, read_only, size } = keys;
-  const { perInstance, protect: inherited, size: declared = 0 } = volumes[name] ?? {};
-  const isOfProject = perInstance?.type === disk && size === SIZE.format(declared);
+  const { perInstance, protect: inherited, size: declared = 0, storageClass } = volumes[name] ?? {};
+  const isOfProject = perInstance?.type === disk && size === SIZE.format(declared) && keys.class === storageClass;
   if (isOfProject)
     return shorten(compact({ name, read_only, protect: protect === inherited ? undefined : protect }), 'name');
   return typeof written === 'string' ? written : shorten(written, 'name');

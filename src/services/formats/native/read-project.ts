@@ -3,7 +3,7 @@ import { mapValues } from '../../../base/map-values.js';
 import { isRejection } from '../../../base/rejection.js';
 import { DEFAULT_RELEASE_SETTINGS, type NeedCondition, type ProjectSpec } from '../../spec/project-spec.js';
 import { parentsFirst } from '../../spec/rules/dependency-graph.js';
-import { DEFAULT_RESIDENT_ROLE } from '../../spec/rules/resident-rules.js';
+import { DEFAULT_RESIDENT_ROLE, validateNetworkVolume } from '../../spec/rules/resident-rules.js';
 import { type FieldError, isSpecErrors } from '../../spec/spec-errors.js';
 import { type OnWarnings, prefixWarningPaths } from '../../spec/warnings.js';
 import type {
@@ -72,11 +72,14 @@ function whyNeverMet(name: string, needed: ServiceDocument | undefined, conditio
 
 function* validateVolumes(project: ProjectDocument): Iterable<FieldError> {
   const volumes = volumesOf(project);
-  for (const [name, { disk, fill, per_instance }] of volumes) {
+  for (const [name, { class: className, disk, fill, per_instance, size }] of volumes) {
     const at = ['volumes', name];
     if (isSize(name)) yield { at, why: 'a mount would read this name as a size: choose another name' };
     if (disk !== undefined && per_instance !== true)
       yield { at: [...at, 'disk'], why: 'a shared volume is on the root disk: remove this key, or set "per_instance"' };
+    // The rules of apps cover a per-instance volume.
+    const why = className && !per_instance && validateNetworkVolume({ size: wholeAmountOf(SIZE, size) ?? 0 });
+    if (why) yield { at: [...at, 'size'], why };
     if (fill === false && per_instance === true)
       yield {
         at: [...at, 'fill'],
@@ -144,10 +147,11 @@ export function expandService(project: ProjectDocument, name: string, service: S
   const expandMount = (written: string | VolumeKeys) => {
     const reference = referenceOf(written);
     if (reference === undefined) return written;
-    const { disk, per_instance, protect, size } = declared.get(reference) ?? {};
+    const { class: className, disk, per_instance, protect, size } = declared.get(reference) ?? {};
     const own: VolumeKeys = typeof written === 'string' ? { name: reference } : written;
-    return per_instance === true && service.kind !== 'job'
-      ? compact({ ...own, size, disk, protect: own.protect ?? protect })
+    // A mount with a class of its own stays a reference, for which that key is refused.
+    return per_instance === true && service.kind !== 'job' && own.class === undefined
+      ? compact({ ...own, size, disk, class: className, protect: own.protect ?? protect })
       : own;
   };
   const own =
@@ -175,6 +179,7 @@ export function toProjectSpec(project: ProjectDocument, services: ProjectSpec['s
     isFilled: keys.fill !== false,
     allowsRollback: keys.rollback === 'allow',
     ...(keys.protect !== undefined && { protect: keys.protect }),
+    ...(keys.class !== undefined && { storageClass: keys.class }),
   }));
   const settings = compact({
     stableForSeconds: amountOf(DURATION, release.stable_for),

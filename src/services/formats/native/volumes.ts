@@ -8,6 +8,7 @@ import type { AppSpec, AppVolume, ExternalVolume } from '../../spec/app-spec.js'
 import type { PersistentVolume, SharedVolumeMount } from '../../spec/common-spec.js';
 import { isDeepEqual } from '../../spec/configuration.js';
 import type { ImageOptions } from '../../spec/images/image-options.js';
+import { volumeClassOf } from '../../spec/network-volumes.js';
 import type { PodContainer, PodSpec, PodVolume, VolumeMount } from '../../spec/pod-spec.js';
 import type { PodDraft, VolumeDraft } from '../../spec/schemas/drafts.js';
 import { splitSharedVolume } from '../../spec/shared-volumes.js';
@@ -19,16 +20,18 @@ import { amountOf, formatUnlessDefault, SIZE, wholeAmountOf } from './units.js';
 
 type Kind = NativeDocument['kind'];
 type Volumes = ContainerKeys['volumes'];
+type VolumeSettings = Pick<AppSpec, 'volumeClasses' | 'volumeProtection'>;
 
 const DRIVER_PREFIX = 'dvdi/';
+const SIZED_KEYS = ['name', 'disk', 'class', 'protect'];
 
 /**
  * For each workload kind, maps the key that selects a volume type to that type's other allowed keys. `read_only` is
  * always allowed.
  */
 const KEYS_OF_TYPE: Readonly<Record<Kind, Readonly<Record<string, readonly string[]>>>> = {
-  app: { host: [], driver: ['name', 'options', 'protect'], size: ['name', 'disk', 'protect'], tmpfs: [], name: [] },
-  pod: { host: ['name'], size: ['name', 'disk', 'protect'], name: [] },
+  app: { host: [], driver: ['name', 'options', 'protect'], size: SIZED_KEYS, tmpfs: [], name: [] },
+  pod: { host: ['name'], size: SIZED_KEYS, name: [] },
   job: { tmpfs: [], host: [], name: [] },
 };
 
@@ -38,8 +41,12 @@ const SUPPORTED_TYPES: Readonly<Record<Kind, string>> = {
   job: 'a job can mount only a volume of its project, a path of the agent or a tmpfs, because it has no volumes of its own: write {host: PATH}',
 };
 
-const MISPLACED_PROTECT =
-  'only a volume with "size" or "driver" has this key. For a volume of the project, set it in the top-level "volumes"';
+const MISPLACED_KEYS: Readonly<Record<string, string>> = {
+  class:
+    'only a volume with "size" has a class, so remove this key from a "driver", "host" or "tmpfs". For a volume of the project, set it in the top-level "volumes"',
+  protect:
+    'only a volume with "size" or "driver" has this key. For a volume of the project, set it in the top-level "volumes"',
+};
 
 interface Mount extends VolumeKeys {
   readonly path: string;
@@ -55,10 +62,7 @@ function readMounts(volumes: Volumes, kind: Kind, parent: FieldPath, builder: Dr
     if (type === undefined || (kind === 'pod' && 'driver' in volume))
       return builder.fail(at, SUPPORTED_TYPES[kind]) ?? [];
     for (const key of others)
-      builder.fail(
-        [...at, key],
-        key === 'protect' ? MISPLACED_PROTECT : `cannot be combined with "${type}": remove one of them`,
-      );
+      builder.fail([...at, key], MISPLACED_KEYS[key] ?? `cannot be combined with "${type}": remove one of them`);
     if (type === 'driver' && volume.name === undefined) builder.fail(at, 'the volume of a driver needs "name"');
     return { ...volume, path, at };
   });
@@ -89,27 +93,33 @@ export function expandVolumes(volumes: Volumes, kind: Kind, builder: DraftBuilde
 }
 
 /**
- * Returns the `protect` keys of an app's volumes, or of those of a pod's containers, by volume name. Each entry of
+ * Returns the `class` and `protect` keys of an app's volumes, or of those of a pod's containers, by volume name. Each entry of
  * `owners` has the path of its keys in the document.
  */
-export function expandProtection(
+export function expandVolumeSettings(
   owners: readonly (readonly [Volumes, FieldPath])[],
   kind: Kind,
   builder: DraftBuilder,
-): AppSpec['volumeProtection'] {
-  const found = new Map<string, boolean>();
+): VolumeSettings {
+  const classes = new Map<string, string>();
+  const protection = new Map<string, boolean>();
   for (const [volumes = {}, parent] of owners)
     for (const [path, keys] of Object.entries(volumes)) {
-      if (typeof keys === 'string' || keys.protect === undefined) continue;
+      if (typeof keys === 'string') continue;
       const { protect, name = kind === 'pod' ? defaultPodVolumeName(path, undefined) : volumeNameOfPath(path) } = keys;
-      if (found.get(name) === !protect)
+      if (keys.class !== undefined) classes.set(name, keys.class);
+      if (protect === undefined) continue;
+      if (protection.get(name) === !protect)
         builder.fail([...parent, 'volumes', path, 'protect'], `another mount of "${name}" has the opposite value`);
-      found.set(name, protect);
+      protection.set(name, protect);
     }
-  return found.size === 0 ? undefined : Object.fromEntries(found);
+  return {
+    volumeClasses: classes.size === 0 ? undefined : Object.fromEntries(classes),
+    volumeProtection: protection.size === 0 ? undefined : Object.fromEntries(protection),
+  };
 }
 
-function protectKeyOf(protection: AppSpec['volumeProtection'] = {}, name: string): VolumeKeys {
+function protectKeyOf({ volumeProtection: protection = {} }: VolumeSettings, name: string): VolumeKeys {
   return Object.hasOwn(protection, name) ? { protect: protection[name] } : {};
 }
 
@@ -206,7 +216,7 @@ class Declarations {
       this.#first.set(name, mount);
       return true;
     }
-    const sourceOf = (one: Mount) => JSON.stringify([one.host, one.size && persistentOf(one)]);
+    const sourceOf = (one: Mount) => JSON.stringify([one.host, one.class, one.size && persistentOf(one)]);
     const other = `the volume at "${first.path}"`;
     if (sourceOf(first) !== sourceOf(mount))
       this.#builder.fail(
@@ -257,21 +267,21 @@ function toVolumes(entries: readonly (readonly [path: string, keys: VolumeKeys])
 /** Returns `volumes` for an app or job, and the volumes that this key cannot express. */
 export function printVolumes(
   all: readonly AppVolume[] = [],
-  protection?: AppSpec['volumeProtection'],
+  settings: VolumeSettings = {},
 ): { volumes: Volumes; others: readonly AppVolume[] } {
   const byPath = groupBy(all, ({ containerPath }) => containerPath);
   const isAlone = ({ containerPath }: AppVolume) => byPath.get(containerPath)?.length === 1;
   const persistentAt = (name: string) => {
     const [volume] = byPath.get(name) ?? [];
     const keys = volume && isAlone(volume) && 'persistent' in volume ? printPersistent(volume.persistent) : undefined;
-    return keys && { ...keys, ...protectKeyOf(protection, name) };
+    return keys && { ...keys, class: volumeClassOf(settings, name), ...protectKeyOf(settings, name) };
   };
   const mountsOf = groupBy(all.filter(isAlone), (volume) => ('hostPath' in volume ? volume.hostPath : undefined));
   const keysOf = (volume: AppVolume): VolumeKeys | undefined => {
     if ('persistent' in volume) return persistentAt(volume.containerPath);
     if ('external' in volume) {
       const keys = printExternal(volume.external);
-      return keys && { ...keys, ...protectKeyOf(protection, volume.external.name) };
+      return keys && { ...keys, ...protectKeyOf(settings, volume.external.name) };
     }
     if ('secret' in volume) return undefined;
     const { containerPath, hostPath } = volume;
@@ -295,7 +305,7 @@ export function printVolumes(
  * Returns the pod volumes that the native `volumes` key cannot express, and a function that splits a container's mounts
  * into native `volumes` and the rest.
  */
-export function printPodVolumes({ containers, volumes }: PodSpec, protection: AppSpec['volumeProtection']) {
+export function printPodVolumes({ containers, volumes }: PodSpec, settings: VolumeSettings) {
   const clashing = new Set(
     containers
       .flatMap(({ volumeMounts }) => [...groupBy(volumeMounts, ({ mountPath }) => mountPath).values()])
@@ -304,7 +314,7 @@ export function printPodVolumes({ containers, volumes }: PodSpec, protection: Ap
   const keysOf = ({ host, name, persistent, secret }: PodVolume): VolumeKeys | undefined => {
     if (secret !== undefined || clashing.has(name) || host?.startsWith('/') === false) return undefined;
     const keys = persistent === undefined ? { host } : printPersistent(persistent);
-    return keys && { ...keys, ...protectKeyOf(protection, name) };
+    return keys && { ...keys, class: volumeClassOf(settings, name), ...protectKeyOf(settings, name) };
   };
   const keysByName = new Map(volumes.map((volume) => [volume.name, keysOf(volume)]));
   const mountsByName = groupBy(

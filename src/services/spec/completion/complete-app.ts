@@ -9,7 +9,7 @@ import {
 } from '../account-defaults.js';
 import { absoluteId, segmentsOf } from '../app-id.js';
 import type { AppNetwork, AppSpec } from '../app-spec.js';
-import { hasPersistentVolumes, isOnHostNetwork, UNCHECKED_SECONDS } from '../app-traits.js';
+import { hasPersistentVolumes, isOnHostNetwork, persistentVolumesOf, UNCHECKED_SECONDS } from '../app-traits.js';
 import { validateBackupExclusions } from '../backup-coverage.js';
 import { APP_FIELDS, hiddenFieldsOf } from '../fields.js';
 import { requestedImageSettings, validateImageLabels, withoutImageLabels } from '../images/image-labels.js';
@@ -18,6 +18,7 @@ import { selectProtection } from '../mounts.js';
 import { validatePrivatePorts } from '../network/private-ports.js';
 import { normalizeRoute, validateRoutes } from '../network/routes.js';
 import { validateScope, withScopeNetwork, withTeamNetwork } from '../network/scope.js';
+import { volumeClassOf } from '../network-volumes.js';
 import { podAsApp } from '../pod-as-app.js';
 import { DEFAULT_EXECUTOR_RESOURCES, type PodContainer } from '../pod-spec.js';
 import { validateApp } from '../rules/app-rules.js';
@@ -69,7 +70,7 @@ export function completeApp(name: string, draft: AppDraft, options: DraftOptions
     ...(listsHostPortsOnly(app, existing) && { listsHostPortsOnly: true }),
     user,
     ...buildAccountDefaultsField({ ...app, ...image, user }, defaults, existing),
-    ...completeHiddenFields(draft, app),
+    ...completeHiddenFields(draft, app, existing),
   };
   return finish(spec, options, [
     ...validateApp(spec, roles),
@@ -105,7 +106,7 @@ export function completePod(name: string, pod: PodDraft, options: DraftOptions):
   const spec = {
     ...whole,
     ...buildAccountDefaultsField(whole, defaults, existing),
-    ...completeHiddenFields(pod, whole),
+    ...completeHiddenFields(pod, whole, existing),
   };
   return finish(spec, options, [
     ...validatePod(pod, spec, roles),
@@ -125,7 +126,7 @@ function finish(spec: AppSpec, { errors = [], existing }: DraftOptions, ofRules:
 }
 
 /** Returns the hidden fields in their stored form. Those that are not named here are stored as the draft has them. */
-function completeHiddenFields(draft: AppDraft, app: AppSpec) {
+function completeHiddenFields(draft: AppDraft, app: AppSpec, existing: AppSpec | undefined) {
   const { files, healthChecks, sharedVolumes } = app;
   const { aliases = [], restart, rollout, routes = [] } = draft;
   const minHealthySeconds = rollout?.minHealthySeconds ?? (healthChecks.length > 0 ? 0 : UNCHECKED_SECONDS);
@@ -135,9 +136,27 @@ function completeHiddenFields(draft: AppDraft, app: AppSpec) {
     routes: routes.length === 0 ? undefined : routes.map(normalizeRoute),
     // A request of Marathon inherits the keys of volumes that it may have removed.
     volumeProtection: selectProtection(app, draft.volumeProtection),
+    volumeClasses: selectClasses(draft, app, existing),
     restart: restart === 'always' ? undefined : restart,
     rollout: rollout && { ...rollout, minHealthySeconds },
   });
+}
+
+/**
+ * Returns the draft's classes for the volumes that the app has. A Marathon client cannot state a class, so a volume that
+ * it renames keeps the inherited one instead of becoming local.
+ */
+function selectClasses(draft: AppDraft, app: AppSpec, existing: AppSpec | undefined): AppSpec['volumeClasses'] {
+  if (draft.volumeClasses === undefined) return undefined;
+  const namesOf = (spec?: AppSpec) => persistentVolumesOf(spec ?? {}).map(({ containerPath }) => containerPath);
+  const [names, former] = [namesOf(app), namesOf(existing)];
+  const removed = former.filter((name) => !names.includes(name));
+  const entries = names.flatMap((name) => {
+    const formerName = (former.includes(name) ? undefined : removed.shift()) ?? name;
+    const className = volumeClassOf(draft, name) ?? volumeClassOf(draft, formerName);
+    return className === undefined ? [] : [[name, className] as const];
+  });
+  return entries.length === 0 ? undefined : Object.fromEntries(entries);
 }
 
 /**

@@ -11,7 +11,7 @@ import { APP_FIELDS, type Field, fieldsWith, JOB_FIELDS, RUN_FIELDS } from '../f
 import { hasBuiltInSettings } from '../images/docker-requirements.js';
 import { INSTANCE_PLACEHOLDER, imageOptionsOfParameters } from '../images/image-options.js';
 import { ENV_FILE_VARIABLE, type JobSpec, type RunSpec, SUBMIT_DIR_VARIABLE } from '../job-spec.js';
-import type { ProjectSpec } from '../project-spec.js';
+import type { ProjectSpec, ProjectVolume } from '../project-spec.js';
 import { hasFileOwners, hasFiles, hidesDirectory } from '../secrets/file-map.js';
 import { secretReferencesOf } from '../secrets/secret-references.js';
 import { changesReservation } from './resident-rules.js';
@@ -99,8 +99,12 @@ export function newFeaturesOfApp(spec: AppSpec, before?: AppSpec): readonly stri
 
 /** Returns the features of the project's own keys. Its services have theirs. */
 export function newFeaturesOfProject({ volumes }: ProjectSpec): readonly string[] {
-  const hasKey = Object.values(volumes).some(({ protect }) => protect !== undefined);
-  return [PROJECTS_FEATURE, ...(hasKey ? [APP_FIELDS.volumeProtection.feature] : [])];
+  const uses = (key: keyof ProjectVolume) => Object.values(volumes).some((volume) => volume[key] !== undefined);
+  return [
+    PROJECTS_FEATURE,
+    ...(uses('storageClass') ? [APP_FIELDS.volumeClasses.feature] : []),
+    ...(uses('protect') ? [APP_FIELDS.volumeProtection.feature] : []),
+  ];
 }
 
 export function newFeaturesOfJob(job: JobSpec): readonly string[] {

@@ -6,6 +6,8 @@ import { DEFAULT_ROLE } from '../../../wire/validation/roles.js';
 import { instanceIdPrefix } from '../app-id.js';
 import type { AppSpec } from '../app-spec.js';
 import { hasPersistentVolumes, isOnHostNetwork, isResidentApp, persistentVolumesOf } from '../app-traits.js';
+import type { PersistentVolume } from '../common-spec.js';
+import { volumeClassOf } from '../network-volumes.js';
 import type { FieldError } from '../spec-errors.js';
 
 /** Default role of apps with persistent volumes, because `*` cannot have reservations. It equals the framework name. */
@@ -15,6 +17,8 @@ export const DEFAULT_RESIDENT_ROLE = 'marathon';
 const MAX_INSTANCES = 1_000;
 /** Maximum number of volumes. It is limited because several checks take quadratic time. */
 const MAX_VOLUMES = 500;
+/** `mkfs.xfs` refuses a smaller device. */
+const MIN_NETWORK_VOLUME_MB = 300;
 /** Names that already exist in every sandbox. */
 const TAKEN: ReadonlySet<string> = new Set(['.', '..', 'stdout', 'stderr']);
 const SAME_PATH_ERROR = {
@@ -56,7 +60,18 @@ export function* validateResidentApp(app: AppSpec): Iterable<FieldError> {
     const isTwice = volumes.some((other) => other !== volume && other.containerPath === volume.containerPath);
     const error = isTwice ? SAME_PATH_ERROR : validateVolumePath(id, volume.containerPath);
     if (error !== undefined) yield { at: ['container', 'volumes', i, 'containerPath'], ...error };
+    const why = volumeClassOf(app, volume.containerPath) && validateNetworkVolume(volume.persistent);
+    if (why) yield { at: ['container', 'volumes', i, 'persistent'], why };
   }
+}
+
+/** Returns why a volume with these settings cannot have a class. */
+export function validateNetworkVolume(volume: Partial<PersistentVolume> & { readonly size: number }) {
+  const { constraints = [], maxSize, profileName, size, type = 'root' } = volume;
+  if (type !== 'root' || constraints.length > 0 || (maxSize ?? profileName) !== undefined)
+    return 'a volume with a class is on network storage, so it cannot select a disk of the agent: remove its disk type, constraints, profile and maximum size';
+  if (size >= MIN_NETWORK_VOLUME_MB) return undefined;
+  return `a volume with a class needs space for a file system of its own: set its size to at least ${MIN_NETWORK_VOLUME_MB}M`;
 }
 
 function validateVolumePath(appId: string, path: string): Omit<FieldError, 'at'> | undefined {

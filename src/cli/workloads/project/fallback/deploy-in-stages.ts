@@ -95,9 +95,8 @@ export async function deployInStages(project: LocalProject, session: ServicesSes
   const feature =
     project.composeName === undefined
       ? 'kind: project'
-      : hasProtectKey(project.source.value)
-        ? '"protect"'
-        : ['--pull', '--no-start'].find((flag) => Reflect.get(flags, flag.slice(2)));
+      : (findNewVolumeKey(project.source.value) ??
+        ['--pull', '--no-start'].find((flag) => Reflect.get(flags, flag.slice(2))));
   if (feature !== undefined)
     throw new MesoError(
       'REFUSED',
@@ -124,7 +123,7 @@ function rejectReleaseFeatures({ source: { value } }: LocalProject, { pull }: Co
       ? '"build"'
       : 'backup' in value
         ? '"backup"'
-        : hasProtectKey(value) && '"protect"';
+        : findNewVolumeKey(value);
   if (feature)
     throw new MesoError(
       'BAD_INPUT',
@@ -132,10 +131,12 @@ function rejectReleaseFeatures({ source: { value } }: LocalProject, { pull }: Co
     );
 }
 
-function hasProtectKey(project: object): boolean {
+/** Returns a key of a volume, in quotes, that a deployment without releases would drop. */
+function findNewVolumeKey(project: object): string | undefined {
   const owners = [project, ...Object.values<object>(Reflect.get(project, 'services') ?? {})];
   const volumes = owners.flatMap((owner) => Object.values<unknown>(Reflect.get(owner, 'volumes') ?? {}));
-  return volumes.some((volume) => typeof volume === 'object' && volume !== null && 'protect' in volume);
+  const key = ['class', 'protect'].find((name) => volumes.some((one) => typeof one === 'object' && one && name in one));
+  return key && `"${key}"`;
 }
 
 function summarize({ name }: LocalProject, plan: ProjectPlan, { prune }: ComposeDeployFlags): ProjectChangeResponse {

@@ -1,0 +1,37 @@
+/** What a definition says about its volumes with a `class`, which are on network storage. Pure. */
+import type { TaskTemplate } from './app-spec.js';
+import { dataHostPathsOf, isDataHostPath, persistentVolumesOf } from './app-traits.js';
+import { sharedVolumesOf } from './shared-volumes.js';
+
+type Workload = Pick<TaskTemplate, 'container' | 'pod' | 'sharedVolumes' | 'volumeClasses'>;
+/** Returns the class of a shared volume such as "shop:pgdata". */
+type SharedClassLookup = (volume: string) => string | undefined;
+
+/** Returns the class of the workload's own volume with this name. */
+export function volumeClassOf({ volumeClasses }: Pick<Workload, 'volumeClasses'>, name: string): string | undefined {
+  return volumeClasses !== undefined && Object.hasOwn(volumeClasses, name) ? volumeClasses[name] : undefined;
+}
+
+/**
+ * Whether an instance, or the workloads of a shared volume set, would leave no data behind on their agent. Only the
+ * volumes that the definitions mount are considered.
+ */
+export function canMoveWithVolumes(workloads: readonly Workload[], classOfShared: SharedClassLookup): boolean {
+  return workloads.every((workload) => listLocalData(workload, classOfShared).length === 0);
+}
+
+/** Names the volumes and host paths in which the workload keeps data on its agent. */
+function listLocalData(workload: Workload, classOfShared: SharedClassLookup): readonly string[] {
+  const { container, pod } = workload;
+  const isWritten = (volume: string) =>
+    pod?.containers.some(({ volumeMounts }) => volumeMounts.some(({ name, readOnly }) => name === volume && !readOnly));
+  return [
+    ...persistentVolumesOf(workload).flatMap(({ containerPath: name }) => (volumeClassOf(workload, name) ? [] : name)),
+    ...sharedVolumesOf(workload).filter((volume) => classOfShared(volume) === undefined),
+    ...(container?.volumes ?? []).flatMap((one) =>
+      'external' in one && one.external.options['dvdi/driver'] === 'local' ? one.external.name : [],
+    ),
+    ...dataHostPathsOf(workload),
+    ...(pod?.volumes ?? []).flatMap(({ host = '', name }) => (isDataHostPath(host) && isWritten(name) ? host : [])),
+  ];
+}
