@@ -5,7 +5,7 @@ import { replaceControlChars } from '../base/text/sanitize.js';
 import { callGrpc, type GrpcErrorCode, type GrpcResult } from '../net/grpc.js';
 import { decodeProtobuf, encodeProtobuf } from '../wire/codec.js';
 import type { CsiMethod, CsiVolumeFields } from './methods.js';
-import { type CsiPlugin, readCsiSecrets } from './plugin-config.js';
+import { type CsiController, type CsiPlugin, readCsiSecrets } from './plugin-config.js';
 
 const CALL_TIMEOUT_MS = 120_000;
 const MAX_QUOTED_CHARS = 1000;
@@ -47,20 +47,24 @@ export class CsiError extends Error {
   }
 }
 
+/** The request has not reached the plugin. */
+export class CsiConnectError extends CsiError {}
+
 /**
  * Makes one call. If the method takes secrets, those of the request are added to those of the plugin's `secrets_file`.
  * Throws CsiError, or an Error if that file is invalid.
  */
 export async function callCsiPlugin<Request extends object, Response extends object>(
-  plugin: CsiPlugin,
+  plugin: CsiController | CsiPlugin,
   method: CsiMethod<Request, Response>,
   request: NoInfer<Request>,
   timeoutMs = CALL_TIMEOUT_MS,
+  signal?: AbortSignal,
 ): Promise<Response> {
   const { secrets: own, volume_capability: capability }: Partial<CsiVolumeFields> = request;
   const secrets = method.request.byName.has('secrets') ? { ...(await readCsiSecrets(plugin)), ...own } : {};
   const body = encodeProtobuf(method.request, { ...request, secrets });
-  const result = await callGrpc(plugin.nodeSocket, `/csi.v1.${method.service}/${method.name}`, body, timeoutMs);
+  const result = await callGrpc(socketOf(plugin), `/csi.v1.${method.service}/${method.name}`, body, timeoutMs, signal);
   if (result.kind !== 'ok') {
     const flags = [...(capability?.mount?.mount_flags ?? []).join().matchAll(CREDENTIAL_FLAG)];
     throw toCsiError(plugin, method.name, result, [...Object.values(secrets), ...flags.map(([, value = '']) => value)]);
@@ -70,8 +74,12 @@ export async function callCsiPlugin<Request extends object, Response extends obj
   return response;
 }
 
+function socketOf(plugin: CsiController | CsiPlugin): string {
+  return 'nodeSocket' in plugin ? plugin.nodeSocket : plugin.controllerSocket;
+}
+
 function toCsiError(
-  { file, nodeSocket }: CsiPlugin,
+  plugin: CsiController | CsiPlugin,
   name: string,
   result: Exclude<GrpcResult, { kind: 'ok' }>,
   secrets: readonly string[],
@@ -79,11 +87,15 @@ function toCsiError(
   switch (result.kind) {
     case 'unreachable': {
       const errno = findErrno(result.error);
+      const grantAccess =
+        'nodeSocket' in plugin
+          ? 'Run mesoctl as root, or give its user write permission on the socket'
+          : "Give the master's user write permission on the socket, and access to its directory";
       const fix =
         errno === 'EACCES' || errno === 'EPERM'
-          ? 'Run mesoctl as root, or give its user write permission on the socket'
-          : `Start the plugin, or correct "endpoint" in ${file}`;
-      return new CsiError(`cannot connect to the plugin's socket ${nodeSocket} (${errno})`, fix);
+          ? grantAccess
+          : `Start the plugin, or correct "endpoint" in ${plugin.file}`;
+      return new CsiConnectError(`cannot connect to the plugin's socket ${socketOf(plugin)} (${errno})`, fix);
     }
     case 'unanswered':
       return new CsiError(

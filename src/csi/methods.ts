@@ -3,7 +3,7 @@ import { Volume_Source_CSIVolume_VolumeCapability as VolumeCapability } from '..
 import { type Field, type MessageType, messageType } from '../wire/schema.js';
 
 export interface CsiMethod<Request extends object, Response extends object> {
-  readonly service: 'Identity' | 'Node';
+  readonly service: 'Controller' | 'Identity' | 'Node';
   readonly name: string;
   readonly request: MessageType<Request>;
   readonly response: MessageType<Response>;
@@ -27,19 +27,19 @@ export const STAGE_UNSTAGE_VOLUME = 1;
 /** The number of the node capability that offers NodeExpandVolume. */
 export const EXPAND_VOLUME = 3;
 
-function scalar(no: number, name: string, type: 'bool' | 'int32' | 'int64' | 'string' = 'string'): Field {
+export function scalar(no: number, name: string, type: 'bool' | 'int32' | 'int64' | 'string' = 'string'): Field {
   return { no, name, label: 'optional', kind: 'scalar', scalar: type };
 }
 
-function stringMap(no: number, name: string): Field {
+export function stringMap(no: number, name: string): Field {
   return { ...scalar(no, name), label: 'map', key: 'string' };
 }
 
-function nested(no: number, name: string, fields: readonly Field[]): Field {
+export function nested(no: number, name: string, fields: readonly Field[]): Field {
   return { no, name, label: 'optional', kind: 'message', message: messageType(name, () => fields) };
 }
 
-function method<Request extends object = Empty, Response extends object = Empty>(
+export function method<Request extends object = Empty, Response extends object = Empty>(
   service: CsiMethod<Request, Response>['service'],
   name: string,
   request: readonly Field[],

@@ -5,17 +5,26 @@ import { findErrno, getErrorMessage } from '../base/error.js';
 import { fieldsOf, isJsonObject } from '../base/json-object.js';
 import { parseSocketEndpointOrPath } from '../net/socket-endpoint.js';
 
-export interface CsiPlugin {
+interface CsiPluginFile {
   /** The name by which volumes select the plugin. It is a single path component. */
   readonly type: string;
   readonly file: string;
+  readonly secretsFile?: string | undefined;
+}
+
+/** A plugin's controller service, which the built-in scheduler calls. */
+export interface CsiController extends CsiPluginFile {
+  readonly controllerSocket: string;
+}
+
+/** A plugin's node service, which the agent calls. */
+export interface CsiPlugin extends CsiPluginFile {
   /** The Unix socket of the node service. */
   readonly nodeSocket: string;
   /** The directory below which the plugin mounts volumes. Undefined selects one in the work directory. */
   readonly targetPathRoot?: string | undefined;
   /** Whether the plugin expects its caller to create the target path, contrary to the specification. */
   readonly targetPathExists: boolean;
-  readonly secretsFile?: string | undefined;
 }
 
 export interface CsiPluginConfigError {
@@ -30,13 +39,19 @@ export interface CsiPluginConfig {
   readonly errors: readonly CsiPluginConfigError[];
 }
 
+interface CsiPluginDirectory extends CsiPluginConfig {
+  /** The valid plugins that have a controller service, by type. */
+  readonly controllers: ReadonlyMap<string, CsiController>;
+}
+
 const KEYS = ['type', 'name', 'endpoints', 'target_path_root', 'target_path_exists', 'secrets_file'];
 const SERVICES: readonly unknown[] = ['NODE_SERVICE', 'CONTROLLER_SERVICE'];
 const TYPE_PATTERN = /^[A-Za-z0-9][\w.-]{0,62}$/;
 
 /** Reads every file in the directory, except hidden ones. Never rejects: an invalid file does not affect the others. */
-export async function readCsiPluginConfig(directory: string): Promise<CsiPluginConfig> {
+export async function readCsiPluginConfig(directory: string): Promise<CsiPluginDirectory> {
   const plugins = new Map<string, CsiPlugin>();
+  const controllers = new Map<string, CsiController>();
   const errors: CsiPluginConfigError[] = [];
   const names = await readdir(directory).catch((error: unknown) => {
     const message = `cannot list the directory (${findErrno(error)}). Create it, or correct --csi-plugin-config-dir`;
@@ -46,20 +61,22 @@ export async function readCsiPluginConfig(directory: string): Promise<CsiPluginC
   for (const name of names.filter((one) => !one.startsWith('.')).sort()) {
     const path = resolve(join(directory, name));
     try {
-      const plugin = (await stat(path)).isFile() ? parsePlugin(path, await readJsonObject(path)) : undefined;
-      if (plugin === undefined) continue;
-      const first = plugins.get(plugin.type);
-      if (first !== undefined) throw new Error(`${first.file} already defines ${plugin.type}. Remove one of the files`);
-      plugins.set(plugin.type, plugin);
+      if (!(await stat(path)).isFile()) continue;
+      const { controller, node } = parsePlugin(path, await readJsonObject(path));
+      // Each service may have its own file, so that only the controller gets the provider's credentials.
+      const first = (node && plugins.get(node.type)) ?? (controller && controllers.get(controller.type));
+      if (first !== undefined) throw new Error(`${first.file} already defines ${first.type}. Remove one of the files`);
+      if (node !== undefined) plugins.set(node.type, node);
+      if (controller !== undefined) controllers.set(controller.type, controller);
     } catch (error) {
       errors.push({ path, message: getErrorMessage(error) });
     }
   }
-  return { plugins, errors };
+  return { plugins, controllers, errors };
 }
 
 /** Reads the plugin's `secrets_file`. An error never quotes the file's contents. */
-export async function readCsiSecrets({ secretsFile }: CsiPlugin): Promise<Readonly<Record<string, string>>> {
+export async function readCsiSecrets({ secretsFile }: CsiPluginFile): Promise<Readonly<Record<string, string>>> {
   if (secretsFile === undefined) return {};
   try {
     const secrets = await readJsonObject(secretsFile);
@@ -83,8 +100,10 @@ async function readJsonObject(path: string): Promise<Readonly<Record<string, unk
   throw new Error('the file is not a JSON object. Correct its syntax');
 }
 
-/** Returns undefined for a valid plugin without a node service. */
-function parsePlugin(file: string, fields: Readonly<Record<string, unknown>>): CsiPlugin | undefined {
+function parsePlugin(
+  file: string,
+  fields: Readonly<Record<string, unknown>>,
+): { readonly node: CsiPlugin | undefined; readonly controller: CsiController | undefined } {
   const { containers = [], ...own } = fields;
   const { endpoints, target_path_exists: targetPathExists = false, type } = own;
   if (!Array.isArray(containers) || containers.length > 0)
@@ -105,10 +124,14 @@ function parsePlugin(file: string, fields: Readonly<Record<string, unknown>>): C
     if (path === undefined || (typeof path === 'string' && isAbsolute(path))) return path;
     throw new Error(`"${key}" must be an absolute path`);
   });
-  const nodeSocket = new Map(endpoints.map(parseEndpoint)).get('NODE_SERVICE');
-  return nodeSocket === undefined
-    ? undefined
-    : { type, file, nodeSocket, targetPathRoot, targetPathExists, secretsFile };
+  const sockets = new Map(endpoints.map(parseEndpoint));
+  const nodeSocket = sockets.get('NODE_SERVICE');
+  const controllerSocket = sockets.get('CONTROLLER_SERVICE');
+  const common = { type, file, secretsFile };
+  return {
+    node: nodeSocket === undefined ? undefined : { ...common, nodeSocket, targetPathRoot, targetPathExists },
+    controller: controllerSocket === undefined ? undefined : { ...common, controllerSocket },
+  };
 }
 
 function parseEndpoint(entry: unknown): [service: unknown, socket: string] {

@@ -45,12 +45,13 @@ export type GrpcResult =
   /** No valid response arrived, so the call may or may not have taken effect. */
   | { readonly kind: 'unanswered'; readonly reason: string; readonly hasTimedOut?: boolean };
 
-/** Calls `method`, such as `/package.Service/Method`, with an encoded request. Never rejects. */
+/** Calls `method`, such as `/package.Service/Method`, with an encoded request. `signal` cancels it. Never rejects. */
 export async function callGrpc(
   socketPath: string,
   method: string,
   request: Uint8Array,
   timeoutMs: number,
+  signal?: AbortSignal,
 ): Promise<GrpcResult> {
   const { connect } = await import('node:http2');
   const socket = dialUnixSocketIn(dirname(socketPath), basename(socketPath));
@@ -68,13 +69,15 @@ export async function callGrpc(
         resolve({ kind: 'unanswered', reason: `timed out after ${formatElapsedMs(timeoutMs)}`, hasTimedOut: true }),
       );
       session.on('error', reject);
-      const stream = session.request({
+      const headers = {
         ':method': 'POST',
         ':path': method,
         'content-type': 'application/grpc',
         te: 'trailers',
         'grpc-timeout': `${timeoutMs}m`,
-      });
+      };
+      signal?.throwIfAborted();
+      const stream = session.request(headers, { signal });
       readResponse(stream).then(resolve, reject);
       const prefix = Buffer.alloc(PREFIX_BYTES);
       prefix.writeUInt32BE(request.length, 1);
