@@ -87,7 +87,7 @@ const folderLayers = {
   'services/formats': 'marathon metronome native .',
   'services/placement': '. backfill task matching',
   'services/core':
-    'model restore/record protocol state step decisions validation events instances reservations restore volumes apps rollouts agents status changes reconcile offers takeover read projects .',
+    'model restore/record protocol state step decisions validation events instances reservations restore volumes storage apps rollouts agents status changes reconcile offers takeover read projects .',
   'services/jobs': '.',
   'services/http': '. marathon metrics metronome extension native server',
 };

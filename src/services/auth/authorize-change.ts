@@ -139,7 +139,7 @@ function sharedVolumeIdsOf(workload: Workload): readonly string[] {
 export function appIdsInChange(view: ServicesView, change: DefinitionChange): readonly string[] {
   if (change.type === 'apps') return change.apps.map(({ id }) => id);
   if (change.type === 'delete-orphan') return [appIdFromInstanceId(change.instanceId)];
-  if (change.type === 'evacuate' || change.type === 'power-off') return [];
+  if (change.type === 'evacuate' || change.type === 'power-off' || change.type === 'storage-class') return [];
   if (change.type === 'mark-restore') return [...new Set(change.volumes.map(({ appId }) => appId))];
   if (change.type === 'kill') return [...new Set(change.instances.map(appIdFromInstanceId))];
   return change.type === 'cancel' ? (view.deployments.get(change.deploymentId)?.affectedApps ?? []) : [change.appId];
@@ -263,6 +263,8 @@ class AppChecks {
         return [permissions.whyNotDrainAgents()];
       case 'power-off':
         return [permissions.whyNotAdminister('release the volumes of a machine that is switched off')];
+      case 'storage-class':
+        return [permissions.whyNotAdminister('change storage classes')];
       case 'adopt-volume':
         return [permissions.whyNotAdminister('adopt volumes')];
       case 'reset-delay':

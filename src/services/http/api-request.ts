@@ -127,7 +127,7 @@ export class ApiRequest {
     const groups = change.type === 'apps' ? (change.groups ?? []) : [];
     const jobs = change.type === 'apps' ? (change.jobs ?? []).map((one) => one.change) : [];
     const named = [
-      ...(requested.type === 'project' ? [requested.name] : []),
+      ...(requested.type === 'project' || requested.type === 'storage-class' ? [requested.name] : []),
       ...ids,
       ...groups.map(({ id }) => id),
       ...new Set(jobs.map(jobIdInChange)),

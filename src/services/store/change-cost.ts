@@ -43,6 +43,8 @@ export function costOfChange(
   isStored: IsContentStored,
   others: readonly StoreCost[] = [],
 ): StoreCost {
+  if (change.type === 'storage-class' && change.storageClass !== null && change.basedOn === null)
+    return { bytes: sizeOf(change.storageClass), keys: 1 };
   if (change.type !== 'apps') return FREE;
   const newGroups = (change.groups ?? []).filter((group) => !('isGone' in group) && !view.groups.has(group.id));
   return [

@@ -185,6 +185,7 @@ export class RecordCodec {
       case 'group':
       case 'deletion':
       case 'writer':
+      case 'storage-class':
       case 'release':
       case 'release-plan':
       case 'job':

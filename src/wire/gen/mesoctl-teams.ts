@@ -24,6 +24,8 @@ export interface Team {
    * level `operate` to every job that a rule in `ci` admits.
    */
   deploy_ci?: CiRule[] | undefined;
+  /** the storage classes that the team may use, each with its limit in MB */
+  storage?: { [key: string]: number } | undefined;
 }
 export const Team: MessageType<Team> = messageType('mesoctl.teams.v1.Team', () => [
   { no: 1, name: "name", label: 'required', kind: 'scalar', scalar: 'string' },
@@ -35,6 +37,7 @@ export const Team: MessageType<Team> = messageType('mesoctl.teams.v1.Team', () =
   { no: 7, name: "share", label: 'optional', kind: 'scalar', scalar: 'double', default: 10 },
   { no: 8, name: "quota", label: 'optional', kind: 'message', message: Quota },
   { no: 9, name: "deploy_ci", label: 'repeated', kind: 'message', message: CiRule },
+  { no: 10, name: "storage", label: 'map', key: 'string', kind: 'scalar', scalar: 'double' },
 ]);
 
 /** What a team's containers may use. */

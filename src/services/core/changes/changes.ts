@@ -15,6 +15,7 @@ import type { AppChange, AppChangeResult, ServicesChange } from '../protocol/pro
 import { type AppChangeOutcome, changeApp, changesPins, predictOutcome } from '../rollouts/change-app.js';
 import { beginDeployment, cancelDeployment, planDeploymentSteps } from '../rollouts/deployments.js';
 import { ServicePorts } from '../state/service-ports.js';
+import { findStorageRefusal } from '../state/storage-usage.js';
 import type { ServicesContext } from '../step/context.js';
 import { DependencyResolver } from '../validation/dependencies.js';
 import { findIdClash } from '../validation/id-clashes.js';
@@ -127,6 +128,11 @@ function tryChange(
     checkRoleShare(context, change.apps) ??
     checkTeamServicePorts(context, change.apps);
   if (exceeded !== undefined) return exceeded;
+  const storageRefusal = request.isStorageChecked ? undefined : findStorageRefusal(state, { apps: change.apps });
+  if (storageRefusal !== undefined) {
+    const subject = change.apps.length === 1 ? change.apps[0]?.id : `${change.apps.length} apps`;
+    return refuse(409, `cannot deploy ${subject}: ${storageRefusal}`);
+  }
   const groups = changedGroups(context, change);
   const idClash = findIdClash(state, change.apps, groups) ?? findScopeConflict(state.apps, change.apps);
   if (idClash !== undefined) return refuse(422, idClash);

@@ -20,6 +20,7 @@ import { beginRollback, forgetFailures, isRolloutHalted, setRollout } from '../r
 import type { AppEntry } from '../state/app-entry.js';
 import { isReservationRetained, presenceOf } from '../state/reservation-states.js';
 import type { ServicesContext } from '../step/context.js';
+import { changeStorageClass } from '../storage/classes.js';
 import { describeSilentMember, validateKillAndScale } from '../validation/member-changes.js';
 import { findAddressClash } from '../validation/scope-conflicts.js';
 import { checkRoleShare } from '../validation/shared-limits.js';
@@ -58,6 +59,8 @@ export function handleChangeRequest(
       return dismissVolume(context, change);
     case 'grow-volume':
       return growVolume(context, change);
+    case 'storage-class':
+      return changeStorageClass(context, change, by.principal);
     case 'expect-pause':
       expectPause(context, change.appId, change.maxPauseMs);
       return { type: 'done' };

@@ -26,6 +26,7 @@ import {
   findProject,
   roleOfService,
 } from '../state/projects.js';
+import { findStorageRefusal } from '../state/storage-usage.js';
 import type { ServicesContext } from '../step/context.js';
 import { declareProjectVolumes, deleteProjectVolumes, validateProjectVolumes } from '../volumes/shared-volumes.js';
 import { findKeptServices } from './data-risk.js';
@@ -276,9 +277,11 @@ function validateRelease(
   );
   const refusal = plan.action === 'stop' ? undefined : validateProjectVolumes(context.state, plan.spec, plan.action);
   const [apps, jobs] = [changes.flatMap((one) => one.apps), changes.flatMap((one) => one.jobs)];
-  const result =
-    refusal ??
-    handleChangeRequest(context, { type: 'apps', apps, jobs, force: true, isDryRun: true, boundRoles }, plan.by);
+  const cause = refusal === undefined ? findStorageRefusal(context.state, { apps, plan }) : undefined;
+  if (cause !== undefined)
+    return refuse(`cannot ${plan.action === 'rollback' ? 'roll back' : plan.action} ${plan.spec.name}: ${cause}`);
+  const dryRun = { type: 'apps', apps, jobs, force: true, isDryRun: true, isStorageChecked: true, boundRoles } as const;
+  const result = refusal ?? handleChangeRequest(context, dryRun, plan.by);
   return result.type === 'planned' ? undefined : result;
 }
 

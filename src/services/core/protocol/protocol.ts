@@ -23,6 +23,7 @@ import type { EndedTask, Instance, RecentAgent, TaskFailure } from '../../record
 import type { FailedRequestCheck } from '../../records/request-checks.js';
 import type { Reservation } from '../../records/reservations.js';
 import type { KnownIngress } from '../../records/routes.js';
+import type { StorageClass } from '../../records/storage-classes.js';
 import type { TrafficReport } from '../../records/traffic.js';
 import type { UnreachableWriter } from '../../records/unreachable-writers.js';
 import type { AppSpec, HealthCheck, LeaderCheck, ReadinessCheck } from '../../spec/app-spec.js';
@@ -78,12 +79,13 @@ export type StoredRecord =
   | { readonly kind: 'deployment'; readonly deployment: Deployment }
   | { readonly kind: 'deletion'; readonly deletion: Deletion }
   | { readonly kind: 'writer'; readonly writer: UnreachableWriter }
+  | { readonly kind: 'storage-class'; readonly storageClass: StorageClass }
   | ProjectRecord
   | JobRecord;
 
 export type StoredRecordId =
   | { readonly kind: 'app' | 'versions' | 'group' | 'reservation' | 'deployment' | 'deletion'; readonly id: string }
-  | { readonly kind: 'writer'; readonly id: string }
+  | { readonly kind: 'writer' | 'storage-class'; readonly id: string }
   | { readonly kind: 'instance'; readonly appId: string; readonly id: string }
   | Pick<ProjectRecord, 'id' | 'kind'>
   | JobRecordId;
@@ -267,6 +269,8 @@ type ServicesOperation =
       readonly isDryRun?: boolean | undefined;
       /** Makes a dry run ignore deployment locks. Has no effect on a real change. */
       readonly ignoresLocks?: boolean | undefined;
+      /** True in the dry run of a release, whose storage has been checked together with that of its shared volumes. */
+      readonly isStorageChecked?: true | undefined;
     }
   /**
    * Kills instances. They restart unless `scale` is set, which lowers the instance count through a deployment. `wipe`
@@ -324,6 +328,16 @@ type ServicesOperation =
   | { readonly type: 'dismiss-volume'; readonly appId: string; readonly instanceId: string; readonly volumeId: string }
   /** Enlarges a shared volume to `size` MB, without a release. */
   | { readonly type: 'grow-volume'; readonly appId: string; readonly size: number }
+  /** Stores a class, or deletes it if `storageClass` is null. An existing class takes `test` only from a test result. */
+  | {
+      readonly type: 'storage-class';
+      readonly name: string;
+      readonly storageClass: StorageClass | null;
+      /** The class that the change was computed from, or null for none. If that differs by now, the result is `stale`. */
+      readonly basedOn?: StorageClass | null | undefined;
+      /** Stores only `storageClass.test`, and only if the class still has the plugin, parameters and file system given. */
+      readonly isTestResult?: true | undefined;
+    }
   /** Records the operator's word that a machine is switched off, which releases its network volumes. */
   | { readonly type: 'power-off'; readonly agentId: string }
   /** Replaces the network volume `name` of a stopped service by one that exists at the provider. The former one stays there. */
@@ -516,7 +530,7 @@ export interface KillRequest {
 /** An entry for the cluster's history. `text` must contain no value of the definition and no output of a task. */
 export interface WorkloadChange {
   readonly at: number;
-  readonly spec: AppSpec | JobSpec;
+  readonly spec: AppSpec | JobSpec | StorageClass;
   readonly text: string;
   readonly author?: string | undefined;
   readonly isScaling?: boolean;

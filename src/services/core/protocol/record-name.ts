@@ -23,6 +23,8 @@ export function storedRecordIdOf(record: NamedRecord): Exclude<StoredRecordId, {
       return { kind: 'deletion', id: deletionIdOf(record.deletion) };
     case 'writer':
       return { kind: 'writer', id: record.writer.taskId };
+    case 'storage-class':
+      return { kind: 'storage-class', id: record.storageClass.name };
     case 'release':
     case 'release-plan':
       return { kind: record.kind, id: record.id };

@@ -55,6 +55,9 @@ export function load(
       case 'writer':
         state.unreachableWriters.set(record.writer.taskId, record.writer);
         break;
+      case 'storage-class':
+        state.storageClasses.set(record.storageClass.name, record.storageClass);
+        break;
       case 'release':
       case 'release-plan':
         context.projectRecords.push(record);

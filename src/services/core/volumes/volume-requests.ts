@@ -42,6 +42,7 @@ import { findMemberCopy } from '../state/member-indexes.js';
 import { agentBlockingReason } from '../state/reservation-index.js';
 import { hasCurrentData, hasUnfinishedImport, isReservationRetained, presenceOf } from '../state/reservation-states.js';
 import type { ServicesState } from '../state/services-state.js';
+import { findStorageRefusal } from '../state/storage-usage.js';
 import { findImportableVolume } from '../state/volume-sets.js';
 import type { ServicesContext, VolumeRoom } from '../step/context.js';
 import { describeSilentMember, validateNewMember } from '../validation/member-changes.js';
@@ -68,6 +69,8 @@ export function growVolume(context: ServicesContext, { appId, size }: Request<'g
       `cannot enlarge ${appId.slice(1)}: it is not a shared volume that exists and that its project declares`,
     );
   if (size < (copy.size ?? 0)) return refuse(`cannot shrink the volume ${volume}: ask for ${copy.size} MB or more`);
+  const excess = findStorageRefusal(context.state, { growth: { appId, size } });
+  if (excess !== undefined) return refuse(`cannot enlarge ${volume}: ${excess}`);
   updateDetails(context, copy, { wantedSize: size });
   context.offerManager.reconsiderOffers();
   return DONE;
@@ -132,7 +135,8 @@ export function createReservation(
       ? `the app has ${MAX_IMPORTS} unfinished imports. Delete their volumes first`
       : (memberError ??
         (app && validateNewReservation(state, app.spec, agent, insteadOf)) ??
-        (mismatch && `the agent ${mismatch}. Choose another agent`));
+        (mismatch && `the agent ${mismatch}. Choose another agent`) ??
+        findStorageRefusal(state, { importId: appId }));
   if (error !== undefined) return refuse(`cannot create volumes for ${appId} on ${agent.host}: ${error}`);
   const reservation = newReservation(context, appId, role, agent);
   const values = constraintValuesOf(agent, app?.spec.constraints.map(([field]) => field) ?? []);
