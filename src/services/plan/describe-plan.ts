@@ -8,6 +8,7 @@ import { keepServicePorts } from '../spec/network/service-ports.js';
 import { listFiles } from '../spec/secrets/file-map.js';
 import type { SpecWarning } from '../spec/warnings.js';
 import { warnOfBackupCommands, warnOfMountChanges } from './mount-changes.js';
+import { warnOfLocalData } from './network-volumes.js';
 import type { PlannedObject } from './plan-state.js';
 import { nameOf } from './planner.js';
 import { warnOfProtection } from './protection-warnings.js';
@@ -26,6 +27,8 @@ export function describeObject(planned: PlannedObject): Omit<ApplyResponse['chan
     ...planned.warnings,
     ...warnOfMountChanges(planned),
     ...warnOfProtection(planned),
+    // The plan of a project warns of the others, because it knows the classes of their shared volumes.
+    ...(kind === 'app' && change !== 'none' && spec.sharedVolumes === undefined ? warnOfLocalData(spec) : []),
     ...warnOfBackupCommands(planned),
     ...warnOfUncheckedUpdate(planned),
   ];

@@ -28,6 +28,7 @@ import { isDeferred } from './adoption.js';
 import { describePlannedObject } from './describe-plan.js';
 import { withStoredMark } from './earlier-file-rules.js';
 import { isRenamed, warnOfHostPaths, warnOfUnknownHome } from './mount-changes.js';
+import { warnOfLocalData, withGrowthRestarts } from './network-volumes.js';
 import { compareApp } from './plan-app.js';
 import { compareJob } from './plan-job.js';
 import type { PlannedObject, PlanState } from './plan-state.js';
@@ -173,6 +174,14 @@ export function planProject(request: ProjectRequest, state: ProjectState, resolv
   });
   const strays = separateStrayCopies(changes, state.strayCopies);
   const spec = toProjectSpec(document, Object.fromEntries(steps.map(({ entry, service }) => [entry.name, service])));
+  for (const { entry, service } of steps)
+    if (entry.change !== 'none' && (service.kind === 'job' ? service.spec.run : service.spec).sharedVolumes)
+      entry.warnings.push(...warnOfLocalData(service.spec, spec.volumes));
+  const entries = withSimultaneousStops(
+    steps.map(({ entry }) => entry),
+    spec,
+  );
+  const growth = withGrowthRestarts(entries, request.isStopped ? [] : changes, spec, state);
   return {
     objects,
     backup: describeBackupChange(current?.backup, document.backup) || undefined,
@@ -182,13 +191,11 @@ export function planProject(request: ProjectRequest, state: ProjectState, resolv
       ...ofHostPaths,
       ...prefixWarningPaths(at, [...strays.warnings, ...warnOfUnusedData(document, strays.others, state)]),
       ...prefixWarningPaths(at, warnOfProjectProtection(document, deployed, current)),
+      ...prefixWarningPaths(at, growth.warnings),
       ...uncovered.map((why) => ({ at: [...at, 'backup'], why })),
     ],
     spec,
-    services: withSimultaneousStops(
-      steps.map(({ entry }) => entry),
-      spec,
-    ),
+    services: growth.services,
     images: steps.map(({ images }) => images),
     volumes: changes,
     removed: prune ? others : [],

@@ -6,15 +6,16 @@ import type { AppSpec } from '../spec/app-spec.js';
 import { backupMountsOf } from '../spec/backup-coverage.js';
 import type { JobSpec } from '../spec/job-spec.js';
 import { listMounts } from '../spec/mounts.js';
-import type { ProjectSpec } from '../spec/project-spec.js';
+import { effectiveProtectionOf, type ProjectSpec } from '../spec/project-spec.js';
 import type { FieldError } from '../spec/spec-errors.js';
 import type { PlannedObject } from './plan-state.js';
 
 /** Returns the warnings for the volumes whose key is in the app's definition. */
 export function warnOfProtection({ before, kind, spec }: PlannedObject): readonly string[] {
   if (kind !== 'app') return [];
+  const earlier = before === undefined ? [] : listMounts(before.spec);
   const unprotected = listMounts(spec).flatMap(({ name, protect }) =>
-    before?.spec.volumeProtection?.[name] === true && protect !== true ? describeRemoval(name) : [],
+    protect !== true && earlier.some((one) => one.name === name && one.protect) ? describeRemoval(name) : [],
   );
   const suggestions = listBackedUpWithoutKey(spec, spec.backup)
     .filter((name) => !name.includes(':') && !unprotected.includes(describeRemoval(name)))
@@ -28,12 +29,16 @@ export function warnOfProjectProtection(
   services: readonly (AppSpec | JobSpec)[],
   current: ProjectSpec | undefined,
 ): readonly FieldError[] {
-  const declared = volumesOf(project);
-  const removed = [...declared].flatMap(([name, { per_instance, protect }]) =>
-    current?.volumes[name]?.protect && !protect && !per_instance ? `${project.name}:${name}` : [],
+  const declared = Array.from(volumesOf(project), ([name, keys]) => ({
+    ...keys,
+    name,
+    protect: effectiveProtectionOf({ protect: keys.protect, storageClass: keys.class }),
+  }));
+  const removed = declared.flatMap(({ name, per_instance, protect }) =>
+    effectiveProtectionOf(current?.volumes[name]) && !protect && !per_instance ? `${project.name}:${name}` : [],
   );
   const hasKey = (volume: string) =>
-    [...declared].some(([name, { protect }]) => volume === `${project.name}:${name}` && protect !== undefined);
+    declared.some(({ name, protect }) => volume === `${project.name}:${name}` && protect !== undefined);
   const suggested = services
     .flatMap((spec) => listBackedUpWithoutKey(spec, project.backup))
     .filter((volume) => !hasKey(volume) && !removed.includes(volume));

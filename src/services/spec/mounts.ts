@@ -14,7 +14,10 @@ export interface Mount {
   /** The name of the container, in a pod. */
   readonly container?: string | undefined;
   readonly isWritable: boolean;
-  /** The `protect` key of an own volume or a driver volume. That of a shared volume is in its project's definition. */
+  /**
+   * The `protect` key of an own volume or a driver volume, which defaults to true with a class. That of a shared volume is
+   * in its project's definition.
+   */
   readonly protect?: boolean | undefined;
 }
 
@@ -55,7 +58,9 @@ export function listMounts(spec: AppSpec | JobSpec): readonly Mount[] {
   const isBound = (name: string) =>
     mounts.some((one) => one.kind === 'own volume' && one.name === name && !one.subpath);
   const all = [...[...own.keys()].flatMap((name) => (isBound(name) ? [] : bind(name, name, true))), ...mounts];
-  const protection = new Map(Object.entries(('run' in spec ? undefined : spec.volumeProtection) ?? {}));
+  if ('run' in spec) return all;
+  const defaults = Object.keys(spec.volumeClasses ?? {}).map((name) => [name, true] as const);
+  const protection = new Map([...defaults, ...Object.entries(spec.volumeProtection ?? {})]);
   return all.map((one) => (protection.has(one.name) ? { ...one, protect: protection.get(one.name) } : one));
 }
 

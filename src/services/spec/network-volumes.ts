@@ -1,4 +1,5 @@
 /** What a definition says about its volumes with a `class`, which are on network storage. Pure. */
+import { NETWORK_VOLUME_DISK_MB } from '../../wire/network-volumes.js';
 import type { TaskTemplate } from './app-spec.js';
 import { dataHostPathsOf, isDataHostPath, persistentVolumesOf } from './app-traits.js';
 import { sharedVolumesOf } from './shared-volumes.js';
@@ -12,6 +13,15 @@ export function volumeClassOf({ volumeClasses }: Pick<Workload, 'volumeClasses'>
   return volumeClasses !== undefined && Object.hasOwn(volumeClasses, name) ? volumeClasses[name] : undefined;
 }
 
+/** Returns the disk space in MB that the workload's own volumes take on its agent. */
+export function volumeDiskOf(workload: Workload): number {
+  return persistentVolumesOf(workload).reduce(
+    (sum, { containerPath, persistent }) =>
+      sum + (volumeClassOf(workload, containerPath) ? NETWORK_VOLUME_DISK_MB : persistent.size),
+    0,
+  );
+}
+
 /**
  * Whether an instance, or the workloads of a shared volume set, would leave no data behind on their agent. Only the
  * volumes that the definitions mount are considered.
@@ -21,7 +31,7 @@ export function canMoveWithVolumes(workloads: readonly Workload[], classOfShared
 }
 
 /** Names the volumes and host paths in which the workload keeps data on its agent. */
-function listLocalData(workload: Workload, classOfShared: SharedClassLookup): readonly string[] {
+export function listLocalData(workload: Workload, classOfShared: SharedClassLookup): readonly string[] {
   const { container, pod } = workload;
   const isWritten = (volume: string) =>
     pod?.containers.some(({ volumeMounts }) => volumeMounts.some(({ name, readOnly }) => name === volume && !readOnly));

@@ -64,6 +64,11 @@ export interface ProjectVolume {
   readonly storageClass?: string | undefined;
 }
 
+/** Returns the volume's `protect` key, which defaults to true with a class. */
+export function effectiveProtectionOf(volume: Pick<ProjectVolume, 'protect' | 'storageClass'> = {}): boolean | undefined {
+  return volume.protect ?? (volume.storageClass === undefined ? undefined : true);
+}
+
 export interface ReleaseSettings {
   /** How long the services must stay ready. Undefined means the cluster's stability period. */
   readonly stableForSeconds?: number | undefined;

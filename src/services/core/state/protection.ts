@@ -1,13 +1,19 @@
-/** Finds the `protect` key of a volume: true if its data matters, false for a cache, and undefined without the key. Pure. */
+/**
+ * Finds the `protect` key of a volume: true if its data matters, and false for a cache. Without the key, the result is
+ * true for a volume with a class, and otherwise undefined. Pure.
+ */
 
 import type { Project } from '../../records/projects.js';
 import { type Reservation, sharedVolumeIn } from '../../records/reservations.js';
 import type { AppSpec } from '../../spec/app-spec.js';
 import { persistentVolumesOf } from '../../spec/app-traits.js';
 import { listMounts } from '../../spec/mounts.js';
+import { effectiveProtectionOf } from '../../spec/project-spec.js';
 import { splitSharedVolume } from '../../spec/shared-volumes.js';
 import { releasesInEffect } from '../model/releases.js';
 import type { ServicesView } from '../model/view.js';
+
+type Definitions = Pick<ServicesView, 'apps' | 'projects' | 'versionsOf'>;
 
 /**
  * Returns the key of the reservation's volume with this container path. Without a path, the result is true if any of
@@ -15,10 +21,16 @@ import type { ServicesView } from '../model/view.js';
  * key, because an instance of the earlier definition may still be waiting for it.
  */
 export function protectionOf(
-  view: Pick<ServicesView, 'apps' | 'projects' | 'versionsOf'>,
-  { appId }: Pick<Reservation, 'appId'>,
+  view: Definitions,
+  { appId, networkVolumes }: Pick<Reservation, 'appId' | 'networkVolumes'>,
   containerPath?: string,
 ): boolean | undefined {
+  // The volume can outlive every definition that names its class.
+  const hasClass = networkVolumes?.some(({ name }) => name === (containerPath ?? name)) || undefined;
+  return definedProtectionOf(view, appId, containerPath) ?? hasClass;
+}
+
+function definedProtectionOf(view: Definitions, appId: string, containerPath: string | undefined): boolean | undefined {
   const shared = sharedVolumeIn({ appId });
   if (shared !== undefined) return sharedProtectionOf(view.projects.get(splitSharedVolume(shared).project), shared);
   const hasVolume = (one: AppSpec) =>
@@ -26,7 +38,7 @@ export function protectionOf(
   const current = view.apps.get(appId)?.spec;
   const isFormer = current !== undefined && containerPath !== undefined && !hasVolume(current);
   const spec = isFormer ? view.versionsOf(appId).find((one) => hasVolume(one.spec))?.spec : current;
-  if (spec?.volumeProtection === undefined) return undefined;
+  if (spec === undefined || (spec.volumeProtection ?? spec.volumeClasses) === undefined) return undefined;
   const keys = listMounts(spec).flatMap(({ kind, name, protect }) =>
     kind === 'own volume' && name === (containerPath ?? name) ? [protect] : [],
   );
@@ -39,5 +51,5 @@ export function sharedProtectionOf(project: Project | undefined, volume: string)
   if (project === undefined) return undefined;
   const { name } = splitSharedVolume(volume);
   const release = [...releasesInEffect(project), ...project].find(({ plan }) => Object.hasOwn(plan.spec.volumes, name));
-  return release?.plan.spec.volumes[name]?.protect;
+  return effectiveProtectionOf(release?.plan.spec.volumes[name]);
 }

@@ -11,6 +11,7 @@ import { dataVersionOf, type Reservation } from '../../records/reservations.js';
 import type { AppSpec } from '../../spec/app-spec.js';
 import { hasPersistentVolumes, persistentVolumesOf } from '../../spec/app-traits.js';
 import { needsNewTasks } from '../../spec/configuration.js';
+import { volumeClassOf } from '../../spec/network-volumes.js';
 import { projectNameOf } from '../../spec/project-spec.js';
 import { validateResidentChange } from '../../spec/rules/resident-rules.js';
 import { sharedVolumesOf, splitSharedVolume } from '../../spec/shared-volumes.js';
@@ -25,10 +26,11 @@ import {
   hasOutdatedData,
   isReservationRetained,
   needsUnreserve,
+  presenceOf,
   reservationUseOf,
 } from '../state/reservation-states.js';
 import type { ServicesState } from '../state/services-state.js';
-import { findMountConflict } from './shared-volume-changes.js';
+import { describeClassChange, findMountConflict, RENAME_VOLUME } from './shared-volume-changes.js';
 
 type Volume = ReturnType<typeof persistentVolumesOf>[number];
 
@@ -52,6 +54,9 @@ export function validateResidentAppChange(
     ? (findVolumeLeftBehind(state, spec, before?.spec) ?? findNewerOrphan(state, spec, before?.spec))
     : undefined;
   if (hidden !== undefined) return { type: 'refused', status: 409, message: `${id}: ${hidden}` };
+  const reclassed = findClassChange(state, spec, before?.spec, isService ? RENAME_VOLUME : MOVE_DATA);
+  if (reclassed !== undefined && before?.isDeleting !== true)
+    return { type: 'refused', status: 409, message: `${id}: ${reclassed}` };
   if (before === undefined) return undefined;
   const [error] = validateResidentChange(spec, before.spec, isService);
   const conflict =
@@ -63,7 +68,7 @@ export function validateResidentAppChange(
   const isNamed = (volume: Volume) =>
     persistentVolumesOf(spec).some((one) => one.containerPath === volume.containerPath);
   const volumes = isRestored ? [] : persistentVolumesOf(before.spec).filter((one) => !isService || isNamed(one));
-  const why = conflict ?? volumes.map((volume) => validateVolumeChange(state, spec, volume)).find(Boolean);
+  const why = conflict ?? reclassed ?? volumes.map((volume) => validateVolumeChange(state, spec, volume)).find(Boolean);
   if (why === undefined) return undefined;
   const message = before.isDeleting
     ? `${id} is still being deleted, and its reservations do not match the new definition: wait until the deletion has finished`
@@ -74,6 +79,36 @@ export function validateResidentAppChange(
   return { type: 'refused', status: 422, message, errors };
 }
 
+/** Compares each class that the change sets or removes with the volumes that the app has, or would take again. */
+function findClassChange(state: ServicesState, spec: AppSpec, before: AppSpec | undefined, remedy: string) {
+  const { reservations } = state;
+  const former = persistentVolumesOf(before ?? {}).map(({ containerPath }) => containerPath);
+  for (const { containerPath: name } of persistentVolumesOf(spec)) {
+    const wanted = volumeClassOf(spec, name);
+    if (former.includes(name) && volumeClassOf(before ?? {}, name) === wanted) continue;
+    for (const copy of [...reservations.of(spec.id), ...reservations.keptFor(spec.id)]) {
+      const actual = networkVolumeOf(copy, name)?.className;
+      if (actual !== wanted && copy.role === spec.role && !needsUnreserve(copy) && hasVolume(state, copy, name))
+        return describeClassChange(`"${name}"`, actual, wanted, remedy);
+    }
+  }
+  return undefined;
+}
+
+function networkVolumeOf({ networkVolumes }: Reservation, name: string) {
+  return networkVolumes?.find((volume) => volume.name === name);
+}
+
+/** The agent lists a network volume only while it is mounted, so the inventory does not decide for those. */
+function hasVolume({ inventory }: ServicesState, copy: Reservation, name: string): boolean {
+  if (copy.releasedVolumes?.includes(name)) return false;
+  if (networkVolumeOf(copy, name) !== undefined) return true;
+  const isRecorded = copy.formerVolumes?.includes(name) || copy.place.volumes?.some((one) => one.containerPath === name);
+  // A volume whose CREATE is under way is not in the inventory yet.
+  const entry = presenceOf(copy) === 'creating' ? undefined : inventory.of(copy);
+  return entry?.contents.volumes.has(name) ?? isRecorded === true;
+}
+
 /** Instances with and without reservations never coexist in one app. */
 function findInstanceWithoutVolumes(state: ServicesState, spec: AppSpec, before: AppSpec): string | undefined {
   if (hasPersistentVolumes(before) || !hasPersistentVolumes(spec) || state.instancesOf(spec.id).size === 0)
@@ -82,7 +117,8 @@ function findInstanceWithoutVolumes(state: ServicesState, spec: AppSpec, before:
 }
 
 /** An instance moves without the volumes that it does not mount at that time. Mounting one again would create it empty. */
-function findVolumeLeftBehind({ inventory, reservations }: ServicesState, spec: AppSpec, before: AppSpec | undefined) {
+function findVolumeLeftBehind(state: ServicesState, spec: AppSpec, before: AppSpec | undefined) {
+  const { inventory, reservations } = state;
   const copies = [...reservations.of(spec.id), ...reservations.keptFor(spec.id)].filter(
     (one) => one.role === spec.role && !needsUnreserve(one),
   );
@@ -91,14 +127,8 @@ function findVolumeLeftBehind({ inventory, reservations }: ServicesState, spec: 
     ...sharedVolumesOf(app).flatMap((one) => (reservations.currentCopyOf(one) ? [] : splitSharedVolume(one).name)),
   ];
   for (const name of namesOf(spec)) {
-    const isNamed = ({ containerPath }: { readonly containerPath: string }) => containerPath === name;
     if (before !== undefined && namesOf(before).includes(name)) continue;
-    const holders = copies.filter(
-      (one) =>
-        !one.releasedVolumes?.includes(name) &&
-        (inventory.of(one)?.contents.volumes.has(name) ??
-          (one.formerVolumes?.includes(name) || one.place.volumes?.some(isNamed))),
-    );
+    const holders = copies.filter((one) => hasVolume(state, one, name));
     const lacking = copies.filter((one) => hasCurrentData(one) && !holders.includes(one));
     const old = holders.find((one) => lacking.some((other) => hasSucceeded(other, one)));
     if (old === undefined) continue;
@@ -187,6 +217,8 @@ function largestSizeOf(
     .of(appId)
     .filter(isReservationRetained)
     .map((reservation) => {
+      const network = networkVolumeOf(reservation, containerPath);
+      if (network !== undefined) return network.size;
       const entry = inventory.of(reservation);
       return entry === undefined ? persistent.size : (entry.contents.volumes.get(containerPath)?.scalar?.value ?? 0);
     });

@@ -5,7 +5,7 @@ import { sh } from '../../../base/text/shell-word.js';
 import { listMoveCommands } from '../../diagnosis/app-advice.js';
 import { uuidOf } from '../../records/instance-id.js';
 import type { ReleasePlan } from '../../records/projects.js';
-import type { Reservation } from '../../records/reservations.js';
+import { type Reservation, sharedVolumeIn } from '../../records/reservations.js';
 import type { AppSpec } from '../../spec/app-spec.js';
 import { hasDockerSemantics, hasPersistentVolumes, persistentVolumesOf } from '../../spec/app-traits.js';
 import type { RunSpec } from '../../spec/job-spec.js';
@@ -23,6 +23,9 @@ import { declaredSpecOf, findVolumeSet, type VolumeSet, volumeSetsOf } from '../
 
 /** Maximum number of volumes stored for a project, including those that it no longer declares. */
 const MAX_STORED_VOLUMES = 4 * MAX_PROJECT_VOLUMES;
+
+export const RENAME_VOLUME =
+  'move the data to a volume with a new name: stop the project, run "mesoctl volume export", deploy the new name with --no-start --accept-data-risk, run "mesoctl volume import", and delete the old volume';
 
 /**
  * For an app or job that is changed outside of a release, returns why it cannot mount its shared volumes. Undefined if
@@ -58,6 +61,12 @@ export function* findReleaseConflicts(
       yield `the volume ${appId.slice(1)} belongs to another role: use that role, or give the project another name`;
     names.add(appId);
   }
+  for (const { appId, networkVolumes } of stored.filter((one) => one.role === spec.role && sharedVolumeIn(one))) {
+    const declaration = spec.volumes[splitSharedVolume(appId).name];
+    const [actual, wanted] = [networkVolumes?.[0]?.className, declaration?.storageClass];
+    if (declaration !== undefined && declaration.perInstance === undefined && actual !== wanted)
+      yield describeClassChange(appId.slice(1), actual, wanted, RENAME_VOLUME);
+  }
   if (names.size > MAX_STORED_VOLUMES)
     yield `the project would have more than ${MAX_STORED_VOLUMES} volumes, including those that it has dropped: delete some with "mesoctl volume delete"`;
   for (const { apps, jobs, volumes } of sets) {
@@ -76,10 +85,20 @@ export function* findReleaseConflicts(
       yield `its data has moved to the shared volume ${spec.name}:${name}, which this release does not mount. Deploy the project's file: mesoctl project deploy`;
 }
 
+/** Returns the error for a definition that gives an existing volume another class. Undefined stands for no class. */
+export function describeClassChange(volume: string, actual: string | undefined, wanted: string | undefined, remedy: string) {
+  const cause =
+    actual === undefined
+      ? `cannot give the existing volume ${volume} the class ${wanted}, because its data is on an agent's disk: remove "class"`
+      : `cannot ${wanted === undefined ? 'remove' : 'change'} the class of the existing volume ${volume}: keep "class: ${actual}"`;
+  return `${cause}, or ${remedy}`;
+}
+
 /** Returns an error if `spec` would shrink a shared volume below both its actual and its currently declared size. */
 export function findShrunkVolume(state: ServicesState, spec: ProjectSpec): string | undefined {
   for (const [volume, size] of volumeSetsOf(spec).flatMap(({ volumes }) => [...volumes])) {
-    const actual = state.reservations.currentCopyOf(volume)?.size ?? 0;
+    const copy = state.reservations.currentCopyOf(volume);
+    const actual = copy?.networkVolumes?.[0]?.size ?? copy?.size ?? 0;
     const declared = findVolumeSet(state.projects.get(spec.name), volume)?.volumes.get(volume) ?? actual;
     if (size < Math.min(actual, declared))
       return `cannot shrink the volume ${volume} from ${formatMegabytes(actual)} to ${formatMegabytes(size)}: keep its size, or export its data and import it into a new volume`;

@@ -11,7 +11,7 @@ import type { ServicesContext } from '../step/context.js';
 /** Whether starting the rollout's previous configuration would risk the data of a project or a protected volume. */
 export function isFallbackUnsafe(context: ServicesContext, appEntry: AppEntry): boolean {
   const { app, rollout } = appEntry;
-  const isGuarded = app.spec.volumeProtection || context.state.projects.has(projectNameOf(app.spec.id) ?? '');
+  const isGuarded = app.spec.volumeProtection || app.spec.volumeClasses || context.state.projects.has(projectNameOf(app.spec.id) ?? '');
   if (rollout?.from === undefined || !isGuarded) return false;
   const old = appEntry.appOf(rollout.from);
   return old !== undefined && context.findRollbackRisk(old) !== undefined;

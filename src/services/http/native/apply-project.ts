@@ -180,9 +180,9 @@ function findConflicts(
 /** Lists the visible volumes of all projects and their present and deleted apps. `own` need not be stored yet. */
 function storedVolumesOf({ permissions, services: { view } }: ApiRequest, own?: Project) {
   return view.allReservations().flatMap((one) => {
-    const { appId, formerVolumes = [], isKept, place, role, size = 0 } = one;
+    const { appId, formerVolumes = [], isKept, networkVolumes, place, role, size = 0 } = one;
     if (needsUnreserve(one) || !hasCurrentData(one) || !permissions.maySeeRole(role)) return [];
-    if (appId.includes(':')) return { ...splitSharedVolume(appId.slice(1)), role, size };
+    if (appId.includes(':')) return { ...splitSharedVolume(appId.slice(1)), role, size: networkVolumes?.[0]?.size ?? size };
     const project = projectNameOf(appId) ?? '';
     if (!isKept && (own ?? view.projects.get(project))?.[0].steps[appId] === undefined) return [];
     // An agent that has left the cluster reports no volumes, but its data must not be hidden either.

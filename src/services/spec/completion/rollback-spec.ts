@@ -4,8 +4,11 @@ import { mapValues } from '../../../base/map-values.js';
 import type { AppSpec } from '../app-spec.js';
 import { withBackupOf } from '../configuration.js';
 import { selectProtection } from '../mounts.js';
+import { volumeClassOf } from '../network-volumes.js';
 import type { ProjectSpec } from '../project-spec.js';
 import { validateApp } from '../rules/app-rules.js';
+
+type VolumeKeys = Pick<AppSpec, 'volumeClasses' | 'volumeProtection'>;
 
 /**
  * Returns `restored` with the app's current backup settings, `protect` keys and scaling (`instances`, `allAgents`, `autoscale`). If the
@@ -13,7 +16,7 @@ import { validateApp } from '../rules/app-rules.js';
  */
 export function toRollbackSpec(
   restored: AppSpec,
-  current: Pick<AppSpec, 'allAgents' | 'autoscale' | 'backup' | 'instances' | 'volumeProtection'>,
+  current: Pick<AppSpec, 'allAgents' | 'autoscale' | 'backup' | 'instances'> & VolumeKeys,
 ): AppSpec {
   const { allAgents, autoscale, instances } = current;
   const spec = withProtectionOf(withBackupOf(restored, current), current);
@@ -24,8 +27,8 @@ export function toRollbackSpec(
 /** Returns a restored project with the current `protect` keys. A rollback to before a key must not end the protection. */
 export function withProjectProtectionOf(restored: ProjectSpec, current: ProjectSpec): ProjectSpec {
   const volumes = mapValues(restored.volumes, (volume, name) => {
-    const protect = current.volumes[name]?.protect;
-    return protect === undefined ? volume : { ...volume, protect };
+    const { protect, storageClass } = current.volumes[name] ?? {};
+    return protect === volume.protect || (protect ?? storageClass) === undefined ? volume : { ...volume, protect };
   });
   const services = mapValues(restored.services, (service, name) => {
     const now = current.services[name];
@@ -36,8 +39,11 @@ export function withProjectProtectionOf(restored: ProjectSpec, current: ProjectS
   return { ...restored, volumes, services };
 }
 
-function withProtectionOf(spec: AppSpec, { volumeProtection: current }: Pick<AppSpec, 'volumeProtection'>): AppSpec {
-  return current
-    ? { ...spec, volumeProtection: selectProtection(spec, { ...spec.volumeProtection, ...current }) }
+/** A volume with a class is protected by default, so its earlier key is dropped even if it has none now. */
+function withProtectionOf(spec: AppSpec, current: VolumeKeys): AppSpec {
+  const earlier = Object.entries(spec.volumeProtection ?? {}).filter(([name]) => !volumeClassOf(current, name));
+  const protection = { ...Object.fromEntries(earlier), ...current.volumeProtection };
+  return (current.volumeProtection ?? current.volumeClasses)
+    ? { ...spec, volumeProtection: selectProtection(spec, protection) }
     : spec;
 }

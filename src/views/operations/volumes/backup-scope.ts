@@ -5,6 +5,7 @@ import type { AppReport } from '../../../services/api/reports.js';
 import type { ProjectDocument } from '../../../services/formats/native/document-schema.js';
 import type { AppSpec } from '../../../services/spec/app-spec.js';
 import { persistentVolumesOf } from '../../../services/spec/app-traits.js';
+import { listMounts } from '../../../services/spec/mounts.js';
 import { backupMountsOf, warnOfUncoveredMounts } from '../../../services/spec/backup-coverage.js';
 import { parseMemberIndex } from '../../../services/spec/members.js';
 import { toVolumeRows, type VolumeRow } from '../../fields/services/volume-rows.js';
@@ -120,7 +121,7 @@ export async function resolveBackupScope(
     members: spec.hasMembers && membersOf(spec),
     allRows: rowsOf(spec.id.slice(1)),
     hasOneVolume: persistentVolumesOf(spec).length === 1,
-    protection: spec.volumeProtection,
+    protection: Object.fromEntries(listMounts(spec).map(({ name, protect }) => [name, protect])),
     agentId: rowsOf(spec.sharedVolumes?.[0]?.volume).find(isCurrent)?.agentId,
   });
   const own = selected.flatMap(({ spec }) => ('run' in spec ? [] : ownerOf(spec)));
