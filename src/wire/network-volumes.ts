@@ -56,17 +56,40 @@ export interface AgentStorage {
   readonly mounts: readonly NetworkMount[];
 }
 
+/**
+ * Marks the requests in a CREATE. They travel as JSON in `create_disk.target_profile`, which Mesos ignores in a CREATE, so
+ * that the v1 schema stays identical to Mesos's and the volumes' resources stay ordinary.
+ */
+const MOUNTS_PREFIX = 'mesoctl.mounts=';
+
 /** Builds a CREATE that mounts each of `volumes` as the request with its persistence id says. */
 export function buildMountOperation(
   volumes: mesos.Resource[],
   requests: readonly MountRequest[],
 ): mesos.Offer_Operation {
-  return { type: 'CREATE', create: { volumes, mesoctl_mounts: JSON.stringify(requests) } };
+  const target_profile = `${MOUNTS_PREFIX}${JSON.stringify(requests)}`;
+  return {
+    type: 'CREATE',
+    create: { volumes },
+    create_disk: { source: { name: 'disk', type: 'SCALAR' }, target_type: 'MOUNT', target_profile },
+  };
+}
+
+/** Returns the JSON text of an operation's requests, or undefined if it is an ordinary operation. */
+export function mountTextOf({ create_disk }: mesos.Offer_Operation): string | undefined {
+  const profile = create_disk?.target_profile;
+  return profile?.startsWith(MOUNTS_PREFIX) ? profile.slice(MOUNTS_PREFIX.length) : undefined;
+}
+
+/** Returns an operation as the APIs show it. A request's contexts may contain the credentials of an attachment. */
+export function withoutMountRequests(operation: mesos.Operation): mesos.Operation {
+  if (mountTextOf(operation.info) === undefined) return operation;
+  return { ...operation, info: { ...operation.info, create_disk: undefined } };
 }
 
 /** Returns the requests of an operation that the master has validated. */
-export function mountRequestsOf({ create }: mesos.Offer_Operation): readonly MountRequest[] {
-  return JSON.parse(create?.mesoctl_mounts ?? '[]') as readonly MountRequest[];
+export function mountRequestsOf(operation: mesos.Offer_Operation): readonly MountRequest[] {
+  return JSON.parse(mountTextOf(operation) ?? '[]') as readonly MountRequest[];
 }
 
 const STATES = { mounting: 'MOUNTING', mounted: 'MOUNTED', failed: 'FAILED', unmounting: 'UNMOUNTING' } as const;

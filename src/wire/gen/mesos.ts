@@ -1697,12 +1697,9 @@ export const Offer_Operation_Unreserve: MessageType<Offer_Operation_Unreserve> =
 
 export interface Offer_Operation_Create {
   volumes?: Resource[] | undefined;
-  /** A mesoctl extension that only the built-in scheduler may set: the volumes to mount from network storage, as JSON. */
-  mesoctl_mounts?: string | undefined;
 }
 export const Offer_Operation_Create: MessageType<Offer_Operation_Create> = messageType('mesos.v1.Offer.Operation.Create', () => [
   { no: 1, name: "volumes", label: 'repeated', kind: 'message', message: Resource },
-  { no: 1000, name: "mesoctl_mounts", label: 'optional', kind: 'scalar', scalar: 'string' },
 ]);
 
 export interface Offer_Operation_Destroy {

@@ -1,8 +1,10 @@
 /** Builds the parts of GET_STATE from the core's view. See docs/reference/protocol.md#agent-calls. */
+
 import type * as agent from '../../../wire/gen/agent.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
 import { redactExecutorSecrets } from '../../../wire/hide-secrets.js';
 import { canonicalInt64 } from '../../../wire/int64.js';
+import { withoutMountRequests } from '../../../wire/network-volumes.js';
 import { isTerminal } from '../../../wire/task-state.js';
 import { allFrameworks } from '../auth/objects.js';
 import { toMesosOperation } from '../core/model/operation.js';
@@ -29,7 +31,11 @@ export function getAgent({ agentInfo, drain }: AgentView): agent.Response_GetAge
 }
 
 export function getOperations({ agentInfo, operations }: AgentView): agent.Response_GetOperations {
-  return { operations: Array.from(operations.values(), (operation) => toMesosOperation(operation, agentInfo.id)) };
+  return {
+    operations: Array.from(operations.values(), (operation) =>
+      withoutMountRequests(toMesosOperation(operation, agentInfo.id)),
+    ),
+  };
 }
 
 /** Lists tasks by stage. `pending_tasks` is always empty, because no task waits for authorization on the agent. */

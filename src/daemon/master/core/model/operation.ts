@@ -4,6 +4,7 @@
  */
 
 import type * as mesos from '../../../../wire/gen/mesos.js';
+import { withoutMountRequests } from '../../../../wire/network-volumes.js';
 import type { AgentView, OperationView } from './view.js';
 
 const TERMINAL: ReadonlySet<mesos.OperationState> = new Set<mesos.OperationState>([
@@ -35,7 +36,7 @@ export class OperationRecord implements OperationView {
     message: mesos.Operation,
   ) {
     this.key = operationKey(message.uuid.value);
-    this.#message = message;
+    this.#message = withoutMountRequests(message);
     this.isSpeculative = !this.isTerminal;
   }
 
