@@ -13,7 +13,22 @@ export default class VolumeList extends BaseCommand {
   static override helpExtras = {
     next: 'mesoctl volume show APP',
     exits: '0 even if the list is empty · 5 no master',
-    columns: ['app', 'instance', 'host', 'path', 'size', 'state', 'role', 'backup', 'framework', 'used'],
+    columns: [
+      'app',
+      'instance',
+      'host',
+      'path',
+      'size',
+      'state',
+      'role',
+      'backup',
+      'framework',
+      'used',
+      'written',
+      'class',
+      'provider_id',
+      'storage',
+    ],
   };
   static override baseFlags = servicesFlags;
   static override args = { app: Args.string({ description: 'list only the volumes of this app' }) };

@@ -15,6 +15,7 @@ import type { Verdict } from '../records/verdict.js';
 import type { AppSpec } from '../spec/app-spec.js';
 import type { RouteAddress } from '../spec/network/routes.js';
 import type { ProjectSummary } from './projects.js';
+import type { VolumeStorage } from './volume-storage.js';
 
 interface VersionReport extends Pick<App, 'by' | 'failure' | 'isUnproven' | 'number' | 'version'> {
   /** True if the task definition is the same as in the previous version, as after scaling or a secret update. */
@@ -270,6 +271,8 @@ export interface SecretUse extends SecretStatus {
 export interface VolumesReport {
   readonly frameworkId?: string | undefined;
   readonly volumes: readonly VolumeReport[];
+  /** Whether the caller may use `POST power-offs/AGENT`. Undefined from a scheduler without that route. */
+  readonly mayPowerOff?: boolean | undefined;
 }
 
 export interface VolumeReport
@@ -309,6 +312,8 @@ export interface VolumeReport
   readonly backup?: { readonly jobId: string; readonly lastAt?: number | undefined } | undefined;
   /** Set while a loss of the volume's data awaits an operator. `reason` describes it. */
   readonly openLoss?: Pick<OpenLoss, 'isHeld' | 'kind'> | undefined;
+  /** Set for a volume on network storage. `agentId` and `host` then name its holder. */
+  readonly storage?: VolumeStorage | undefined;
   /** The persistence id. */
   readonly id: string;
   readonly agentId: string;

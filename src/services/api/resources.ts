@@ -246,6 +246,12 @@ export const volumeResource = z
     written_at: time(
       'When a task or an import could last write it. Absent if its agent does not report that.',
     ).optional(),
+    storage_class: text('The storage class. Absent for a local volume.').optional(),
+    provider_id: text("The storage provider's ID of the volume, once it has been created there.").optional(),
+    storage_state: text(
+      'The state of a volume with a class, such as `held` while it is mounted on its agent, or `stranded`.',
+    ).optional(),
+    moving_to: text('The host to which a volume with a class is moving.').optional(),
   })
   .meta({ id: 'Volume', description: 'A persistent volume of one instance, or a copy of a shared volume.' });
 

@@ -292,6 +292,24 @@ export class ServicesClient {
     await this.#request({ path, json: { volumeId } }, signal);
   }
 
+  /** Replaces the network volume `name` of a stopped instance by one that exists at the provider. */
+  async adoptVolume(
+    instanceId: string,
+    json: {
+      readonly name: string;
+      readonly providerId: string;
+      readonly context: Readonly<Record<string, string>> | undefined;
+    },
+    signal: AbortSignal,
+  ): Promise<void> {
+    await this.#request({ path: `/mesoctl/v1/volumes/adoptions/${encodeURIComponent(instanceId)}`, json }, signal);
+  }
+
+  /** Declares that an agent's machine is switched off, which releases its network volumes. */
+  async powerOff(agentId: string, signal: AbortSignal): Promise<void> {
+    await this.#request({ path: `/mesoctl/v1/power-offs/${encodeURIComponent(agentId)}`, json: {} }, signal);
+  }
+
   /** Keeps tasks off the volumes with these persistence ids until each is imported, or withdraws that. */
   async markRestore(ids: readonly string[], isUnrestored: boolean, signal: AbortSignal): Promise<void> {
     await this.#request({ path: '/mesoctl/v1/volumes/restores', json: { ids, isUnrestored } }, signal);

@@ -208,11 +208,29 @@ export function toMemberTask(member: Omit<RunMember, 'index'> & Pick<Run, 'index
 }
 
 export function toVolumeResource(report: VolumeReport): VolumeResource {
-  const { agentId, appId, host, id, instanceId, path, role, size, state } = report;
+  const { agentId, appId, host, id, instanceId, path, role, size, state, storage } = report;
   const name = sharedVolumeIn(report);
   const app = name === undefined ? appId.slice(1) : splitSharedVolume(name).project;
   const written_at = toTime(report.writtenAt);
-  return { id, name, app, instance: instanceId, role, agent_id: agentId, host, path, size_mb: size, state, written_at };
+  return {
+    id,
+    name,
+    app,
+    instance: instanceId,
+    role,
+    agent_id: agentId,
+    host,
+    path,
+    size_mb: size,
+    state,
+    written_at,
+    ...(storage && {
+      storage_class: storage.className,
+      provider_id: storage.providerId,
+      storage_state: storage.state,
+      moving_to: storage.destination?.host,
+    }),
+  };
 }
 
 function toTime(unixMs: number | undefined): string | undefined {

@@ -111,12 +111,33 @@ export function isDeletedWith(first: VolumeRow, other: VolumeRow): boolean {
   return deletionUnitOf(first) === deletionUnitOf(first.isPartial ? other : { ...other, isPartial: undefined });
 }
 
+/** Returns the name that the user types to confirm a change of the volume's data. */
+export function confirmationNameOf(row: VolumeRow): string {
+  // The name of an app stands for a shared volume only if no other app mounts it.
+  const { appId } = (row.mounts?.every((one) => one.appId === row.mount?.appId) && row.mount) || row;
+  return appId === undefined ? row.id : workloadName(appId);
+}
+
+function describeDeletedVolume({ host, path, size = 0, state, storage }: VolumeRow): string {
+  if (storage === undefined) return `${path} ${formatMegabytes(size)} on ${host} (${state})`;
+  const { className, providerId = 'it' } = storage;
+  return className === undefined
+    ? `${path} on ${host} (${state}): it is only unmounted, and ${providerId} stays at the provider`
+    : `${path} ${formatMegabytes(size)} of the class ${className} (${state}): ${providerId} is deleted at the provider`;
+}
+
+/** Describes what follows the accepted deletion of `rows`. */
+export function describeDeletionOutcome(shown: string, first: VolumeRow, rows: readonly VolumeRow[]): string {
+  const isAtProvider = rows.some(({ storage }) => storage?.className !== undefined);
+  if (isAtProvider) return `${shown} will be deleted at the provider, once ${first.host} no longer has it mounted.`;
+  const kept = rows.flatMap(({ storage }) => storage?.providerId ?? []).join(', ');
+  return `${shown} will be deleted from ${first.host}.${kept && ` The provider keeps ${kept}.`}`;
+}
+
 /** Describes the deletion of `rows`, which are deleted with `first`. The user confirms it by typing `name`. */
 export function volumeDeletionPrompt(first: VolumeRow, rows: readonly VolumeRow[]) {
-  // The name of an app confirms the deletion of a shared volume only if no other app mounts it.
-  const { appId } = (first.mounts?.every((one) => one.appId === first.mount?.appId) && first.mount) || first;
-  const name = appId === undefined ? first.id : workloadName(appId);
-  const items = rows.map(({ host, path, size = 0, state }) => `${path} ${formatMegabytes(size)} on ${host} (${state})`);
+  const name = confirmationNameOf(first);
+  const items = rows.map(describeDeletedVolume);
   const shown = rows.length === 1 ? first.reference : instanceReference(first);
   const isNewest =
     first.hasNewerWrites ?? (['spare', 'waiting', 'orphaned'].includes(first.state) && first.path !== '');

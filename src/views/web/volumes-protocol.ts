@@ -26,6 +26,14 @@ export interface VolumeListRow extends ListRow {
   readonly isHeld?: boolean | undefined;
   /** True while the volume is a problem because it has the only record of some writes. */
   readonly isLeftBehind?: true | undefined;
+  /** Set for a volume on network storage, which `host` holds. An orphan has no class or state. */
+  readonly storage?:
+    | {
+        readonly className: string | undefined;
+        readonly providerId: string | undefined;
+        readonly state: string | undefined;
+      }
+    | undefined;
   /** The confirmation prompt, which lists all volumes that are deleted together with this one. */
   readonly deletion: {
     readonly text: string;

@@ -135,6 +135,17 @@ describe('a change of an app', () => {
     ]);
   });
 
+  it.each<DefinitionChange>([
+    { type: 'power-off', agentId: 'a1' },
+    { type: 'adopt-volume', appId: '/web', instanceId, name: 'data', providerId: 'vol-1' },
+  ])('needs an administrator: $type', (change) => {
+    run('/web', 'a');
+    const callers = [permissionsOf({ level: 'admin' }), permissionsOf({ level: 'operate' }), ANN];
+    expect(callers.map((one) => authorize(one, change))).toEqual(
+      [undefined, 'level admin is required', 'level admin is required'].map(verdict),
+    );
+  });
+
   it('that evacuates an agent needs the permission to drain it', () => {
     const callers = [permissionsOf({ level: 'admin' }), ANN, permissionsOf({}, deny('drain_agents', 'agents'))];
     expect(callers.map((one) => authorize(one, { type: 'evacuate', agentId: 'a1', action: 'move' }))).toEqual(

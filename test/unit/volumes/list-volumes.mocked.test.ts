@@ -3,6 +3,7 @@ import { expect, it, vi } from 'vitest';
 import { listVolumes } from '../../../src/cli/workloads/volume/list-volumes.js';
 import { toVolumeRows, type VolumeRow } from '../../../src/views/fields/services/volume-rows.js';
 import { matchVolumes } from '../../../src/views/operations/volumes/volume-reference.js';
+import { schemaErrors } from '../../harness/schemas.js';
 
 const catalog = vi.hoisted(() => ({ current: {} }));
 vi.mock('../../../src/cli/workloads/volume/volume-catalog.js', () => ({
@@ -29,6 +30,18 @@ async function list(rows: readonly VolumeRow[], reference?: string, flags = {}):
 
 it('lists a project that has only per-instance volumes', async () => {
   expect(await list(ROWS, 'shop', { output: 'name' })).toBe('shop/db/a0000000\n');
+});
+
+it('ends with the class, the provider ID and the storage state if a volume has a class', async () => {
+  const storage = { className: 'cloud', providerId: 'vol-1', state: 'stranded' } as const;
+  const rows = ROWS.map((row, index) => (index === 0 ? { ...row, storage } : row));
+  expect(await list(rows)).toMatch(/ BACKUP +CLASS +PROVIDER ID +STORAGE\n.* cloud +vol-1 +stranded\n.* - +- +-\n$/);
+  const records = JSON.parse(await list(rows, undefined, { json: true }));
+  expect(schemaErrors('volume-list', records)).toEqual([]);
+  expect(records.map((one: { storage?: object }) => one.storage)).toEqual([
+    { class: 'cloud', provider_id: 'vol-1', state: 'stranded', moving_to: null, error: null },
+    undefined,
+  ]);
 });
 
 it('ends with BACKUP, unless a volume has a framework or that column is requested', async () => {

@@ -14,8 +14,10 @@ import {
   checkAgentChange,
   isIrreversible,
   planAgentChange,
+  powerOffOf,
 } from '../../../views/operations/agents/agent-change.js';
 import { describeConsequences, describeOutcome } from '../../../views/operations/agents/agent-change-text.js';
+import { findStrandedAgent } from '../../../views/operations/agents/power-off.js';
 import type { Agent } from '../../../wire/gen/mesoctl-api.js';
 import { confirm, confirmByName } from '../../shared/input/confirm.js';
 import { fetchClusterDisplayName } from '../../shared/sessions/cluster-name.js';
@@ -45,23 +47,18 @@ interface ChangeResult {
   readonly dry_run: boolean;
   /** Set if the drain waited for apps or jobs. */
   readonly deadline_expired?: boolean | undefined;
+  /** The names of the volumes that `--powered-off` releases. */
+  readonly released_volumes?: readonly string[] | undefined;
 }
 
 /** Applies a state change to an agent and returns the exit status. */
 export async function changeAgentState(
-  change: AgentStateChange,
+  requested: AgentStateChange,
   options: ChangeAgentOptions,
   session: ClusterSession,
 ): Promise<number> {
-  const { client, console, timeoutMs } = session;
-  const { agent } = await withinTimeout(timeoutMs, 'the agent', (signal) =>
-    resolveReference(client, AGENT_REFERENCE_KIND, options.reference, {
-      signal,
-      isDestructive: change.kind === 'gone' || change.kind === 'drain',
-      isStrict: isIrreversible(change),
-    }),
-  );
-  if (agent === undefined) throw new MesoError('PROTOCOL', 'the FIND response contains no agent');
+  const { console } = session;
+  const { agent, change } = await resolveAgent(requested, options.reference, session);
   const { dryRun, findScheduler } = options;
   const progress = new DrainProgress(agent, session);
   const plan = await planAgentChange(agent, change, { findScheduler, onNotice: progress.onNotice }, session);
@@ -76,6 +73,7 @@ export async function changeAgentState(
     tasks: agent.usage?.tasks ?? 0,
     dry_run: dryRun,
     deadline_expired: outcome?.isDeadlineExpired,
+    released_volumes: powerOffOf(change) && plan.networkVolumes,
   };
   const latest = outcome?.agent ?? agent;
   await console.print(
@@ -84,6 +82,29 @@ export async function changeAgentState(
       : `${describeOutcome(latest, plan, { dryRun, name: nameOf(latest) })}\n`,
   );
   return 0;
+}
+
+async function resolveAgent(
+  change: AgentStateChange,
+  reference: string,
+  session: ClusterSession,
+): Promise<{ readonly agent: Agent; readonly change: AgentStateChange }> {
+  const powerOff = powerOffOf(change);
+  const stranded = powerOff && (await findStrandedAgent(reference, powerOff, session));
+  if (powerOff && stranded)
+    return {
+      agent: stranded.agent,
+      change: { kind: 'gone', powerOff: { ...powerOff, isAlreadyGone: stranded.isAlreadyGone } },
+    };
+  const { agent } = await withinTimeout(session.timeoutMs, 'the agent', (signal) =>
+    resolveReference(session.client, AGENT_REFERENCE_KIND, reference, {
+      signal,
+      isDestructive: change.kind === 'gone' || change.kind === 'drain',
+      isStrict: isIrreversible(change),
+    }),
+  );
+  if (agent === undefined) throw new MesoError('PROTOCOL', 'the FIND response contains no agent');
+  return { agent, change };
 }
 
 async function confirmChange(
@@ -97,7 +118,8 @@ async function confirmChange(
   const cluster = await fetchClusterDisplayName(session);
   if (!isIrreversible(change))
     return confirm({ text: `Drain ${nameOf(agent)} on ${cluster}?`, items }, options, session);
-  const text = `${change.kind === 'gone' ? 'Mark' : 'Drain and mark'} ${nameOf(agent)} on ${cluster} gone?`;
+  const state = powerOffOf(change) ? 'gone and powered off' : 'gone';
+  const text = `${change.kind === 'gone' ? 'Mark' : 'Drain and mark'} ${nameOf(agent)} on ${cluster} ${state}?`;
   const name = agent.hostname ?? agent.agent_id.value;
   if (options.yes && options.confirm === undefined)
     throw new MesoError('BAD_INPUT', `${text} This requires --confirm instead of --yes; nothing was changed.`, {

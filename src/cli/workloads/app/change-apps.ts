@@ -253,5 +253,6 @@ function confirmDelete(
 
 export function describeDeletion({ id, spec, wanted }: AppReport): string {
   const data = hasPersistentVolumes(spec) ? ', and all data in its persistent volumes' : '';
-  return `${workloadName(id)}, ${formatCountWithNoun(wanted, 'instance')}${data}`;
+  const provider = spec.volumeClasses === undefined ? '' : ', which are deleted at the storage provider';
+  return `${workloadName(id)}, ${formatCountWithNoun(wanted, 'instance')}${data}${provider}`;
 }

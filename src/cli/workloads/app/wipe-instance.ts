@@ -40,10 +40,16 @@ export function wipeInstance(target: string, flags: WipeFlags): Promise<number> 
       const { volumes } = await withinTimeout(cluster.timeoutMs, 'the volumes', (signal) => services.volumes(signal));
       isNamed = (id) => volumes.some((one) => one.instanceId === id && one.isNamedByIndex && one.memberIndex === index);
     }
-    const { instanceId, place } = findVolumes(report, beginning, isNamed);
+    const { instanceId, networkVolumes, place } = findVolumes(report, beginning, isNamed);
     const name = workloadName(report.id);
     const shown = `${name}/${shortInstanceId({ instanceId })}`;
-    const question = { text: `Delete the data of ${shown}?`, items: [`${formatVolumeSizes(report)} on ${place.host}`] };
+    const atProvider = (networkVolumes ?? []).map(
+      (one) => `${one.name} is deleted at the provider of the class ${one.className}`,
+    );
+    const question = {
+      text: `Delete the data of ${shown}?`,
+      items: [`${formatVolumeSizes(report)} on ${place.host}`, ...atProvider],
+    };
     const options = { confirm: flags.confirm, noInput: flags['no-input'] };
     if (!(await confirmByName({ ...question, name, hasDryRun: false }, options, console))) return 1;
     await withinTimeout(cluster.timeoutMs, 'the response', (signal) => services.wipe(report.id, instanceId, signal));

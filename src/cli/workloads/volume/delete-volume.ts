@@ -7,6 +7,7 @@ import { DESTRUCTIVE } from '../../../views/operations/deleted-names.js';
 import { requireOne } from '../../../views/operations/volumes/volume-reference.js';
 import {
   deletionUnitOf,
+  describeDeletionOutcome,
   isDeletedWith,
   sendVolumeDeletion,
   volumeDeletionPrompt,
@@ -32,9 +33,10 @@ export function deleteVolume(reference: string, flags: DeleteFlags): Promise<num
     if (flags.confirm === undefined) await findDeletable(shown, { agent: first.agentId }, catalog);
     await sendVolumeDeletion(first, catalog);
     console.printMessage(
-      first.state === 'lost' || (first.state === 'orphaned' && first.obstacle === 'absent')
+      (first.state === 'lost' && first.storage === undefined) ||
+        (first.state === 'orphaned' && first.obstacle === 'absent')
         ? `${shown} is removed from the cluster. If the disk of ${first.host} returns, the volume becomes an orphan.`
-        : `${shown} will be deleted from ${first.host}.`,
+        : describeDeletionOutcome(shown, first, rows),
     );
     if (first.framework !== undefined)
       console.printMessage(`Its reservation stays. See: ${sh`mesoctl framework reservations ${first.framework.id}`}`);

@@ -19,6 +19,7 @@ import {
   type VolumeRow,
   volumeToJson,
 } from '../../../views/fields/services/volume-rows.js';
+import { formatStorageState } from '../../../views/fields/services/volume-storage.js';
 import { NON_DESTRUCTIVE } from '../../../views/operations/deleted-names.js';
 import { AgentVolumes } from '../../../views/operations/volumes/agent-volumes.js';
 import { withUsedBytes } from '../../../views/operations/volumes/used-bytes.js';
@@ -43,6 +44,7 @@ export function listVolumes(
   flags: VolumeFlags & ServicesListFlags & { readonly orphaned: boolean },
 ): Promise<void> {
   let isTerminal = false;
+  const hasStorage = ({ storage }: VolumeRow) => storage !== undefined;
   const spec = {
     columns: VOLUME_COLUMNS,
     nameOf: ({ reference }: VolumeRow) => reference,
@@ -57,6 +59,9 @@ export function listVolumes(
       framework: ({ framework }: VolumeRow) => framework !== undefined,
       used: ({ usedBytes }: VolumeRow) => usedBytes !== undefined,
       written: ({ isLeftBehind, state }: VolumeRow) => isTerminal || isLeftBehind || COPY_STATES.includes(state),
+      class: hasStorage,
+      provider_id: hasStorage,
+      storage: hasStorage,
     },
   };
   const print = createListPrinter(spec, flags);
@@ -90,6 +95,10 @@ export function showVolume(reference: string, flags: VolumeFlags & Pick<Services
       return console.print(await formatJsonOrYaml(format, record));
     }
     await console.print(formatVolume(row, usage));
+    if (row.storage?.state === 'stranded')
+      console.hint(
+        `\nReconnect ${row.host}, or switch it off and run: ${sh`mesoctl agent gone ${row.agentId} --powered-off`}`,
+      );
     if (row.hasNewerWrites)
       console.hint(
         `\nThis copy may have writes that its replacement lacks. Next: ${sh`mesoctl volume export ${row.reference} FILE`}`,
@@ -134,7 +143,10 @@ function formatVolume(row: VolumeRow, { directory, error, size_bytes, used_by, u
     ],
     ['Last written', row.writtenAt === undefined ? 'unknown' : formatTimeAndAge(row.writtenAt / 1000, now)],
     ['In use by', used_by],
-    ['Error', row.reason],
+    ['Class', row.storage?.className],
+    ['Provider ID', row.storage?.providerId],
+    ['Storage', row.storage?.state && formatStorageState(row.storage)],
+    ['Error', row.reason ?? row.storage?.failure?.message],
     ['Agent', `${row.host} (${row.agentId})`],
     ['Directory', directory],
     ['Role', row.role],

@@ -4,6 +4,7 @@ import { hostAndPort } from '../../../net/address.js';
 import { workingSetMbOf } from '../../../wire/usage.js';
 import { appFilter, compareApps } from '../../api/app-order.js';
 import type { AppHistory, AppListPage, AppReport } from '../../api/reports.js';
+import { withoutPluginData } from '../../api/volume-storage.js';
 import { reportTargets } from '../../core/decisions/report-targets.js';
 import { findHeldInstance } from '../../core/decisions/restart-blockers.js';
 import { desiredInstancesOf, type ServicesView } from '../../core/model/view.js';
@@ -84,7 +85,10 @@ export function showApp({ isEarlierCommand, permissions, services }: ApiRequest,
   if (app === undefined || !permissions.maySee(app.spec)) return appNotFoundReply(id);
   const now = Date.now();
   // Reservations of an earlier app with this id may belong to another role.
-  const reservations = view.reservationsOf(id).filter((reservation) => permissions.maySee(reservation));
+  const reservations = view
+    .reservationsOf(id)
+    .filter((reservation) => permissions.maySee(reservation))
+    .map(withoutPluginData);
   const homes = dataHostPathsOf(app.spec).length > 0 ? view.hostPathHomesOf(id)?.agents : undefined;
   const versions = withVersionNumbers(view.versionsOf(id)).filter(({ spec }) => permissions.maySee(spec));
   const routes = app.spec.routes && routeFeedOf(services).report(permissions, id).routes;

@@ -43,6 +43,7 @@ import { forgetIngress, listRoutes } from './routes.js';
 import { searchNames } from './search.js';
 import { acceptTrafficReport } from './traffic-reports.js';
 import {
+  adoptVolume,
   createReservation,
   deleteOrphan,
   deleteReservation,
@@ -52,6 +53,7 @@ import {
   growVolume,
   listVolumes,
   markRestore,
+  powerOffAgent,
 } from './volumes.js';
 
 interface Definition {
@@ -69,11 +71,13 @@ export const EXTENSION_ROUTES: RouteTable<RouteHandler> = [
   [/^histories\/(.+)$/, { get: (request, id) => showHistory(request, absoluteId(id)) }],
   [/^rollouts\/(.+)$/, { post: (request, id) => controlRollout(request, absoluteId(id)) }],
   [/^evacuations\/([^/]+)$/, { get: showEvacuation, post: controlEvacuation }],
+  [/^power-offs\/([^/]+)$/, { post: powerOffAgent }],
   [/^volumes$/, { get: listVolumes }],
   [/^volumes\/reservations\/(.+)$/, { post: createReservation, delete: deleteReservation }],
   [/^volumes\/imports\/(.+)$/, { post: finishImport }],
   // Both have the same effect. The audit log tells them apart by their paths.
   [/^volumes\/(?:dismissals|exports)\/([^/]+)$/, { post: dismissVolume }],
+  [/^volumes\/adoptions\/([^/]+)$/, { post: adoptVolume }],
   [/^volumes\/restores$/, { post: markRestore }],
   [/^volumes\/backup-reads\/(.+)$/, { post: startBackupRead }],
   [/^volumes\/pauses\/(.+)$/, { post: expectPause }],

@@ -1,9 +1,11 @@
 /** The routes below `/mesoctl/v1/volumes`. Volume data never passes through the scheduler; clients transfer it with the agents. */
 
+import { isJsonObject } from '../../../base/json-object.js';
 import { isRejection } from '../../../base/rejection.js';
 import { parseMaxPause, readArchivedVersion } from '../../../wire/volume-transfer.js';
 import { describeLoss } from '../../api/messages/loss-messages.js';
 import type { VolumeReport, VolumesReport } from '../../api/reports.js';
+import { toVolumeStorage } from '../../api/volume-storage.js';
 import type { ServicesView } from '../../core/model/view.js';
 import type { ServicesChange } from '../../core/protocol/protocol.js';
 import { findSurplusCopies, knownLossOf, lastBackupAt, listBackupPlans } from '../../core/state/backup-jobs.js';
@@ -25,9 +27,17 @@ import { change } from '../change.js';
 import { forEachInTimeSlices } from '../in-slices.js';
 import { appNotFoundReply, ErrorReply, isErrorReply, jsonReply, type Reply } from '../reply.js';
 
+/** Both are stored with the reservation. CSI limits a map to 4 KiB. */
+const MAX_ADOPTION_CHARS = 8192;
+
 export async function listVolumes(request: ApiRequest): Promise<Reply> {
   const volumes = (await collectVolumes(request)).map((volume) => ({ ...volume, mounts: mountsOf(request, volume) }));
-  return jsonReply({ frameworkId: request.services.view.framework.id, volumes } satisfies VolumesReport);
+  const { permissions, services } = request;
+  return jsonReply({
+    frameworkId: services.view.framework.id,
+    volumes,
+    mayPowerOff: permissions.isAdmin,
+  } satisfies VolumesReport);
 }
 
 function mountsOf({ permissions, services: { view } }: ApiRequest, report: VolumeReport): VolumeReport['mounts'] {
@@ -70,8 +80,12 @@ export async function collectVolumes({ permissions, services: { jobs, view } }: 
     } as const;
     // A reservation without volumes still holds resources, so it gets a row by which it can be deleted.
     if (orphan.volumes.length === 0) volumes.push({ ...common, id: instanceId, name: '', path: '', size: 0 });
-    for (const { containerPath: name, id, size, writtenAt } of orphan.volumes)
-      volumes.push({ ...common, id, name, path: name, size, writtenAt });
+    for (const { containerPath: name, id, size, writtenAt } of orphan.volumes) {
+      const mount = view.agents.get(agentId)?.storage?.mounts.find((one) => one.id === id && one.role === role);
+      // The inventory has only the size of a network volume's placeholder.
+      const extent = mount === undefined ? { size } : { storage: { providerId: mount.providerId } };
+      volumes.push({ ...common, id, name, path: name, ...extent, writtenAt });
+    }
   }
   const jobIds = new Map(
     [...listBackupPlans(jobs)].flatMap(([jobId, plan]) => plan.volumes.map(({ id }) => [id, jobId])),
@@ -110,7 +124,7 @@ function describeReservation(
   reservation: ReservationStatus,
   isMounted: (copy: ReservationStatus) => boolean,
 ): readonly VolumeReport[] {
-  const { appId, instanceId, insteadOf, isKept, obstacle, place, reason, role } = reservation;
+  const { appId, instanceId, insteadOf, isKept, networkVolumes = [], obstacle, place, reason, role } = reservation;
   const { agentId, host } = place;
   const spec = specOf(view, reservation);
   const common = {
@@ -128,9 +142,11 @@ function describeReservation(
     data: dataVersionOf(reservation),
     mayBeOutdated: (reservation.restoreHold?.otherCopies.length ?? 0) > 0 || undefined,
   };
-  const named = (id: string, name: string) => ({
+  const networkVolumeOf = (id: string) => networkVolumes.find((one) => one.id === id);
+  const named = (id: string, name: string, network = networkVolumeOf(id)) => ({
     id,
     name,
+    storage: network && toVolumeStorage(reservation, network),
     isUnrestored: reservation.unrestoredVolumes?.includes(name) || undefined,
     hasNewerWrites: hasOwnWrites(reservation, id) || undefined,
     writtenAt: writtenAtOf(reservation, id),
@@ -139,16 +155,20 @@ function describeReservation(
   if (shared !== undefined) {
     const { name } = splitSharedVolume(shared);
     const state = common.state === 'spare' && isMounted(reservation) ? 'in-use' : common.state;
-    const id = place.volumes?.[0]?.id ?? (state === 'deleting' ? undefined : instanceId);
+    const id = place.volumes?.[0]?.id ?? networkVolumes[0]?.id ?? (state === 'deleting' ? undefined : instanceId);
     const { size, wantedSize = 0 } = reservation;
     if (wantedSize > (size ?? 0)) common.reason ??= view.sharedVolumeOf(shared).shortage;
     return id === undefined
       ? []
       : [{ ...common, ...named(id, name), path: name, size, state, owner: ownerOf(view, shared, role) }];
   }
-  return Array.from(volumePathsOf(reservation), ([id, name]) => {
+  // A network volume is listed until the provider has deleted it, whatever its agent has.
+  const paths = new Map([...networkVolumes.map(({ id, name }) => [id, name] as const), ...volumePathsOf(reservation)]);
+  return Array.from(paths, ([id, name]) => {
     const defined = spec && persistentVolumesOf(spec).find(({ containerPath }) => containerPath === name);
-    const size = reservation.volumes?.find((volume) => volume.id === id)?.size ?? defined?.persistent.size;
+    const size =
+      (reservation.volumes?.find((volume) => volume.id === id) ?? networkVolumeOf(id))?.size ??
+      defined?.persistent.size;
     return { ...common, ...named(id, name), path: spec === undefined ? name : volumeMountPathOf(spec, name), size };
   });
 }
@@ -255,6 +275,32 @@ export async function dismissVolume(request: ApiRequest, instanceId: string): Pr
       return new ErrorReply(404, `No app or project has the reservation ${instanceId}`);
     return { type: 'dismiss-volume', appId, instanceId, volumeId: fields[0] };
   });
+}
+
+export async function adoptVolume(request: ApiRequest, instanceId: string): Promise<Reply> {
+  const body = await request.readFields();
+  if (isErrorReply(body)) return body;
+  const { context, name, providerId } = body;
+  if (typeof name !== 'string' || typeof providerId !== 'string' || providerId === '')
+    return new ErrorReply(422, '"name" must be the name of a volume, and "providerId" its ID at the provider');
+  if (context !== undefined && !isStringMap(context))
+    return new ErrorReply(422, '"context" must be an object of strings');
+  if (JSON.stringify([providerId, context]).length > MAX_ADOPTION_CHARS)
+    return new ErrorReply(422, `"providerId" and "context" must not exceed ${MAX_ADOPTION_CHARS} characters together`);
+  return change(request, (view) => {
+    const copy = view.allReservations().find((one) => one.instanceId === instanceId);
+    if (copy === undefined || !request.permissions.maySee(specOf(view, copy) ?? copy))
+      return new ErrorReply(404, `No app or project has the reservation ${instanceId}`);
+    return { type: 'adopt-volume', appId: copy.appId, instanceId, name, providerId, context };
+  });
+}
+
+function isStringMap(value: unknown): value is Readonly<Record<string, string>> {
+  return isJsonObject(value) && Object.values(value).every((one) => typeof one === 'string');
+}
+
+export function powerOffAgent(request: ApiRequest, agentId: string): Promise<Reply> {
+  return change(request, () => ({ type: 'power-off', agentId }));
 }
 
 export async function growVolume(request: ApiRequest, id: string): Promise<Reply> {

@@ -4,6 +4,7 @@ import type { ProjectSummary, ReleaseResource } from '../../../services/api/proj
 import type { VolumeReport } from '../../../services/api/reports.js';
 import { describeReleaseAction, describeStep, releaseRow, severityOfVerdict } from '../services/project-rows.js';
 import { formatVolumeState, toVolumeRows } from '../services/volume-rows.js';
+import { storageColumns } from '../services/volume-storage.js';
 import {
   codeSpan,
   type DetailSection,
@@ -67,13 +68,15 @@ export function projectDetails({ name, release, role, rollback_to, services, ver
 /** Builds the table of a project's shared and per-instance volumes. */
 export function projectVolumeSection({ name, services }: ProjectSummary, all: readonly VolumeReport[]): DetailSection {
   const own = all.filter(({ appId }) => appId.startsWith(`/${name}:`) || services.some(({ id }) => appId === `/${id}`));
-  const rows = toVolumeRows(own).map(({ agentId, host, reference, severity, size, ...volume }) => [
+  const storage = storageColumns(own.map((one) => (one.storage ? [one.storage] : [])));
+  const rows = toVolumeRows(own).map(({ agentId, host, reference, severity, size, ...volume }, index) => [
     linkSpan('volumes', reference),
     { text: formatVolumeState(volume), severity },
     size === undefined ? '' : formatMegabytes(size),
     linkSpan('agents', agentId, host),
+    ...storage.cellsAt(index),
   ]);
-  return tableSection('Volumes', ['Volume', 'State', 'Size', 'Agent'], rows);
+  return tableSection('Volumes', ['Volume', 'State', 'Size', 'Agent', ...storage.headings], rows);
 }
 
 export function historySection(releases: readonly ReleaseResource[]): DetailSection {

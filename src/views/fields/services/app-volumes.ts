@@ -9,12 +9,14 @@ import {
   describeVolumeWait,
 } from '../../../services/api/messages/reservation-messages.js';
 import type { AppReport } from '../../../services/api/reports.js';
+import { toVolumeStorage } from '../../../services/api/volume-storage.js';
 import { hasOwnWrites, lastWriteOf, volumePathsOf } from '../../../services/records/copies.js';
 import { dataHoldOf } from '../../../services/records/reservations.js';
 import type { AppSpec } from '../../../services/spec/app-spec.js';
 import { persistentVolumesOf } from '../../../services/spec/app-traits.js';
 import { type DetailSection, type DetailValue, linkSpan, tableSection } from '../details/details.js';
 import { instanceUuid } from './app-name.js';
+import { storageColumns } from './volume-storage.js';
 
 type Reservation = NonNullable<AppReport['reservations']>[number];
 
@@ -55,25 +57,29 @@ function volumeLink(reservation: Reservation): DetailValue {
   return linkSpan('volumes', `${workloadName(reservation.appId)}/${instance}${suffix}`, instance);
 }
 
+export function listStorage(reservation: Reservation) {
+  return (reservation.networkVolumes ?? []).map((volume) => toVolumeStorage(reservation, volume));
+}
+
 export function volumeSection({ reservations = [] }: AppReport): DetailSection {
-  const rows = reservations
-    .filter(({ place }) => place.volumes?.length !== 0)
-    .map((reservation) => {
-      const { obstacle, place, reason, resize } = reservation;
-      const writtenAt = lastWriteOf(reservation);
-      const hasWrites = [...volumePathsOf(reservation).keys()].some((id) => hasOwnWrites(reservation, id));
-      const note =
-        reason ??
-        (reservation.isOutdated &&
-          `the outdated copy of a move${hasWrites ? ', which may have writes that its replacement lacks' : ''}`) ??
-        (hasWrites ? 'it may have writes that its replacement lacks' : undefined) ??
-        (reservation.state === 'lost' ? undefined : dataHoldOf(reservation) && describeVolumeWait(reservation)) ??
-        (reservation.losses?.[0] && describeLoss(reservation, reservation.losses[0])) ??
-        (resize && describeResize(reservation, resize)) ??
-        (obstacle === undefined ? '' : `the agent ${describeAgentObstacle(obstacle, reservation.full)}`);
-      const written = writtenAt === undefined ? 'unknown' : ({ time: writtenAt / 1000, format: 'age' } as const);
-      const agent = linkSpan('agents', place.agentId, place.host);
-      return [volumeLink(reservation), volumeState(reservation), agent, note || '-', written];
-    });
-  return tableSection('Volumes', ['Instance', 'State', 'Agent', 'Note', 'Written'], rows);
+  const shown = reservations.filter(({ networkVolumes, place }) => place.volumes?.length !== 0 || networkVolumes);
+  const storage = storageColumns(shown.map(listStorage));
+  const rows = shown.map((reservation, index) => {
+    const { obstacle, place, reason, resize } = reservation;
+    const writtenAt = lastWriteOf(reservation);
+    const hasWrites = [...volumePathsOf(reservation).keys()].some((id) => hasOwnWrites(reservation, id));
+    const note =
+      reason ??
+      (reservation.isOutdated &&
+        `the outdated copy of a move${hasWrites ? ', which may have writes that its replacement lacks' : ''}`) ??
+      (hasWrites ? 'it may have writes that its replacement lacks' : undefined) ??
+      (reservation.state === 'lost' ? undefined : dataHoldOf(reservation) && describeVolumeWait(reservation)) ??
+      (reservation.losses?.[0] && describeLoss(reservation, reservation.losses[0])) ??
+      (resize && describeResize(reservation, resize)) ??
+      (obstacle === undefined ? '' : `the agent ${describeAgentObstacle(obstacle, reservation.full)}`);
+    const written = writtenAt === undefined ? 'unknown' : ({ time: writtenAt / 1000, format: 'age' } as const);
+    const agent = linkSpan('agents', place.agentId, place.host);
+    return [volumeLink(reservation), volumeState(reservation), agent, note || '-', written, ...storage.cellsAt(index)];
+  });
+  return tableSection('Volumes', ['Instance', 'State', 'Agent', 'Note', 'Written', ...storage.headings], rows);
 }

@@ -7,6 +7,7 @@ import type * as mesos from '../../../wire/gen/mesos.js';
 import { type Column, textColumn } from '../field.js';
 import type { Severity } from '../rows.js';
 import { shortInstanceId } from './app-volumes.js';
+import { hasStorageProblem, storageToJson } from './volume-storage.js';
 
 /** The framework that the labels of a reservation name. The masters forget the name of a removed one after some time. */
 export interface ReservationOwner {
@@ -54,6 +55,9 @@ export const VOLUME_COLUMNS: readonly Column<VolumeRow>[] = [
   textColumn('written', 2, ({ writtenAt }, { now }) =>
     writtenAt === undefined ? 'unknown' : formatAgeSince(writtenAt / 1000, now),
   ),
+  textColumn('class', 2, ({ storage }) => storage?.className ?? '-'),
+  textColumn('provider_id', 3, ({ storage }) => storage?.providerId ?? '-'),
+  textColumn('storage', 1, ({ storage }) => storage?.state ?? '-'),
 ];
 
 /** Returns the state for people. The JSON field `state` keeps its released values. */
@@ -75,7 +79,11 @@ export function toVolumeRows(reports: readonly VolumeReport[]): readonly VolumeR
       (counts.get(report.appId) === 1 ? sharedVolumeIn(report) : undefined) ??
       `${report.isNamedByIndex ? `${workloadName(report.appId)}/${report.memberIndex}` : instanceReference(report)}${counts.get(report.instanceId) === 1 ? '' : `:${report.name}`}`,
     severity:
-      PROBLEM_STATES.includes(report.state) || report.openLoss ? 'bad' : report.isLeftBehind ? 'waiting' : 'normal',
+      PROBLEM_STATES.includes(report.state) || report.openLoss || hasStorageProblem(report.storage)
+        ? 'bad'
+        : report.isLeftBehind
+          ? 'waiting'
+          : 'normal',
   }));
 }
 
@@ -119,6 +127,7 @@ export function volumeToJson({
   role,
   size,
   state,
+  storage,
   writtenAt,
 }: VolumeRow): object {
   return {
@@ -136,6 +145,7 @@ export function volumeToJson({
     ...(openLoss && { data_loss: { kind: openLoss.kind, held: openLoss.isHeld } }),
     written_at: writtenAt === undefined ? null : new Date(writtenAt).toISOString(),
     ...(isLeftBehind && { writes_left_behind: true }),
+    ...(storage && { storage: storageToJson(storage) }),
     ...(framework && { framework: { id: framework.id, name: framework.name ?? null, removed: framework.isRemoved } }),
     ...(mounts && { mounts: mounts.map((one) => ({ app: one.appId, path: one.path })) }),
     ...(backup && {

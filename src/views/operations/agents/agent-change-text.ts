@@ -1,17 +1,28 @@
 /** Describes the consequences and the outcome of a change of an agent's state. Pure. */
 import { formatCountWithNoun } from '../../../base/text/format.js';
 import type { Agent } from '../../../wire/gen/mesoctl-api.js';
-import { type AgentChangePlan, isIrreversible } from './agent-change.js';
+import { type AgentChangePlan, isIrreversible, powerOffOf } from './agent-change.js';
 
 /** Returns what the user must confirm. Empty if the change destroys nothing. */
-export function describeConsequences({ agent, change, movesApps }: AgentChangePlan): readonly string[] {
+export function describeConsequences({ agent, change, movesApps, networkVolumes }: AgentChangePlan): readonly string[] {
   const tasks = agent.usage?.tasks ?? 0;
   const ofTasks =
     tasks === 0 ? [] : [`${formatCountWithNoun(tasks, 'task')} will be ${movesApps ? 'moved or ' : ''}killed`];
   if (!isIrreversible(change)) return change.kind === 'drain' ? ofTasks : [];
+  const powerOff = powerOffOf(change);
+  const hasNetworkVolumes = networkVolumes.length > 0;
+  const ofVolumes =
+    powerOff && hasNetworkVolumes
+      ? [
+          `these volumes are released for other agents: ${networkVolumes.join(', ')}`,
+          'if the machine is still running, two machines can write to them, which corrupts their data',
+        ]
+      : [];
+  if (powerOff?.isAlreadyGone) return ofVolumes.length > 0 ? ofVolumes : ['its network volumes are released'];
   return [
     ...ofTasks,
-    'the agent can never re-register under this ID; apps outside projects replace its persistent volumes with empty ones',
+    `the agent can never re-register under this ID; apps outside projects replace its ${hasNetworkVolumes ? 'local' : 'persistent'} volumes with empty ones`,
+    ...ofVolumes,
   ];
 }
 
@@ -51,7 +62,7 @@ export function describeSteps(plan: AgentChangePlan, notes: readonly string[]): 
 /** `agent` is the latest state of the plan's agent. */
 export function describeOutcome(
   agent: Agent,
-  { change, movesApps }: AgentChangePlan,
+  { change, movesApps, networkVolumes }: AgentChangePlan,
   { dryRun, name }: { readonly dryRun: boolean; readonly name: string },
 ): string {
   const tasks = agent.usage?.tasks ?? 0;
@@ -74,7 +85,10 @@ export function describeOutcome(
     case 'gone': {
       // The usage of an unreachable agent does not count its tasks.
       const lost = agent.state === 'UNREACHABLE' ? 'its unreachable tasks' : formatCountWithNoun(tasks, 'task');
-      return `${dryRun ? 'would mark' : 'Marked'} ${name} gone, with ${lost}`;
+      const volumes = formatCountWithNoun(networkVolumes.length, 'volume');
+      if (change.powerOff?.isAlreadyGone) return `${dryRun ? 'would release' : 'Released'} ${volumes} of ${name}`;
+      const released = change.powerOff ? `, and ${dryRun ? 'release' : 'released'} ${volumes}` : '';
+      return `${dryRun ? 'would mark' : 'Marked'} ${name} gone, with ${lost}${released}`;
     }
   }
 }

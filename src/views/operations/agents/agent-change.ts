@@ -15,7 +15,8 @@ import {
   type EvacuationOutcome,
   planEvacuation,
 } from './evacuation.js';
-import { warnAboutDrain, warnAboutVolumes } from './warnings.js';
+import { checkPowerOff, type PowerOffOptions, sendPowerOff } from './power-off.js';
+import { strandedWarning, warnAboutDrain, warnAboutVolumes } from './warnings.js';
 
 export type AgentStateChange =
   | {
@@ -25,7 +26,11 @@ export type AgentStateChange =
       /** How to move apps first. Undefined with `--now`. */
       readonly evacuation?: EvacuationOptions | undefined;
     }
-  | { readonly kind: 'deactivate' | 'reactivate' | 'gone' };
+  | {
+      readonly kind: 'deactivate' | 'reactivate' | 'gone';
+      /** Only for `gone`: set with `--powered-off`. */
+      readonly powerOff?: PowerOffOptions | undefined;
+    };
 
 export interface PlanOptions {
   /** Needed for a change that marks the agent gone. Resolves to undefined if the cluster runs no services. */
@@ -41,6 +46,8 @@ export interface AgentChangePlan {
   readonly movesApps: boolean;
   /** Whether a drain kills instances that it should move first, because the scheduler could not be queried. */
   readonly cannotMoveApps: boolean;
+  /** The names of the volumes with a class on an agent that is marked gone. */
+  readonly networkVolumes: readonly string[];
 }
 
 /** Reports what the change is going to do, and changes nothing. */
@@ -51,13 +58,24 @@ export async function planAgentChange(
   session: AgentSession,
 ): Promise<AgentChangePlan> {
   if (change.kind === 'drain') await warnAboutDrain(agent, onNotice, session);
-  if (isIrreversible(change)) await warnAboutVolumes(agent, findScheduler, onNotice, session);
+  const powerOff = powerOffOf(change);
+  if (powerOff !== undefined) await checkPowerOff(agent, powerOff, session);
+  const networkVolumes = isIrreversible(change) ? await warnAboutVolumes(agent, findScheduler, onNotice, session) : [];
+  if (networkVolumes.length > 0 && powerOff === undefined)
+    onNotice(strandedWarning(agent, networkVolumes, change.kind === 'drain'));
   const planned =
     change.kind === 'drain' && change.evacuation !== undefined
       ? await planEvacuation(agent, change.evacuation, onNotice, session)
       : undefined;
   const evacuation = planned === 'failed' ? undefined : planned;
-  return { agent, change, evacuation, movesApps: evacuation?.movesApps === true, cannotMoveApps: planned === 'failed' };
+  return {
+    agent,
+    change,
+    evacuation,
+    movesApps: evacuation?.movesApps === true,
+    cannotMoveApps: planned === 'failed',
+    networkVolumes,
+  };
 }
 
 /** Rejects if the master would refuse the change. */
@@ -83,13 +101,19 @@ export function isIrreversible(change: AgentStateChange): boolean {
   return change.kind === 'gone' || (change.kind === 'drain' && change.markGone);
 }
 
-function send(
+export function powerOffOf(change: AgentStateChange): PowerOffOptions | undefined {
+  return change.kind === 'gone' ? change.powerOff : undefined;
+}
+
+async function send(
   { agent, change }: AgentChangePlan,
   { dryRun }: { readonly dryRun: boolean },
   session: AgentSession,
 ): Promise<void> {
   const verifyCommand = sh`mesoctl agent show ${agent.agent_id.value}`;
-  return sendChange(callOf(agent, change), { dryRun, verifyCommand }, session);
+  const powerOff = powerOffOf(change);
+  if (!powerOff?.isAlreadyGone) await sendChange(callOf(agent, change), { dryRun, verifyCommand }, session);
+  if (powerOff !== undefined && !dryRun) await sendPowerOff(agent, powerOff, session);
 }
 
 function callOf({ agent_id }: Agent, change: AgentStateChange): master.Call {

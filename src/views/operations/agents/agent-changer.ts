@@ -17,7 +17,9 @@ import { DrainCancelledError, type EvacuationMonitor } from './evacuation.js';
 
 export interface AgentChangerSession extends AgentSession {
   /** Resolves to undefined if the cluster runs no services. */
-  readonly findScheduler: () => Promise<Pick<ServicesClient, 'evacuate' | 'evacuation' | 'volumes'> | undefined>;
+  readonly findScheduler: () => Promise<
+    Pick<ServicesClient, 'evacuate' | 'evacuation' | 'powerOff' | 'volumes'> | undefined
+  >;
   readonly displayName: (agentId: string) => string | undefined;
   /** Interrupts the drains that wait, when the process is about to exit. */
   readonly signal?: AbortSignal | undefined;
@@ -77,6 +79,7 @@ export async function previewAgentChange(
     steps: describeSteps(plan, notes),
     waits: evacuation !== undefined,
     cannotMoveApps,
+    hasNetworkVolumes: plan.networkVolumes.length > 0,
   };
 }
 
@@ -188,6 +191,7 @@ async function planRequest(request: AgentChangeRequest, session: AgentChangerSes
 
 function changeOf(request: AgentChangeRequest, { findScheduler }: AgentChangerSession): AgentStateChange {
   const { deadline = DEFAULT_DRAIN_DEADLINE, kind, maxGrace, now } = request;
+  if (kind === 'gone' && request.poweredOff === true) return { kind, powerOff: { findScheduler } };
   if (kind !== 'drain') return { kind };
   const maxGraceMs = maxGrace === undefined ? undefined : readDuration('maximum grace period', maxGrace);
   if (now === true) return { kind, maxGraceMs, markGone: false };

@@ -6,13 +6,14 @@ export const DEFAULT_DRAIN_DEADLINE = '10mins';
 
 export type AgentChangeKind = 'drain' | 'deactivate' | 'reactivate' | 'gone';
 
-/** The optional fields are the flags of `agent drain`. */
+/** The optional fields are the flags of `agent drain` and `agent gone`. */
 export interface AgentChangeRequest {
   readonly agentId: string;
   readonly kind: AgentChangeKind;
   readonly now?: boolean | undefined;
   readonly deadline?: string | undefined;
   readonly maxGrace?: string | undefined;
+  readonly poweredOff?: boolean | undefined;
 }
 
 /** The result of the command's `--dry-run`. */
@@ -27,10 +28,12 @@ export interface AgentChangePreview {
   readonly waits: boolean;
   /** Whether the warnings say that a drain cannot move apps first. */
   readonly cannotMoveApps: boolean;
+  /** Whether an agent that is marked gone has volumes that `poweredOff` would release. */
+  readonly hasNetworkVolumes?: boolean | undefined;
 }
 
-export function agentChangeCommand({ agentId, deadline, kind, maxGrace, now }: AgentChangeRequest): string {
+export function agentChangeCommand({ agentId, deadline, kind, maxGrace, now, poweredOff }: AgentChangeRequest): string {
   const wait = deadline === undefined ? [] : ['--deadline', deadline];
   const grace = maxGrace === undefined ? [] : ['--max-grace', maxGrace];
-  return sh`mesoctl agent ${kind} ${[agentId, ...(now === true ? ['--now'] : wait), ...grace]}`;
+  return sh`mesoctl agent ${kind} ${[agentId, ...(now === true ? ['--now'] : wait), ...grace, ...(poweredOff === true ? ['--powered-off'] : [])]}`;
 }

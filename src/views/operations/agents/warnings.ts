@@ -9,7 +9,7 @@ import type * as api from '../../../wire/gen/mesoctl-api.js';
 import { isTerminal } from '../../../wire/task-state.js';
 import { toVolumeRows } from '../../fields/services/volume-rows.js';
 import { replaceControlChars } from '../../text/width.js';
-import { type AgentSession, type NoticeListener, warning } from './agent-session.js';
+import { type AgentSession, type Notice, type NoticeListener, warning } from './agent-session.js';
 
 /**
  * Matches the framework name that Singularity's documentation and image use. Its enum includes every reason that
@@ -41,32 +41,44 @@ export async function warnAboutDrain(agent: api.Agent, onNotice: NoticeListener,
   }
 }
 
-/** Names the volumes that are lost when the agent is marked gone. A failed lookup does not prevent that. */
+/**
+ * Names the local volumes that are lost when the agent is marked gone, and returns the names of its network volumes. A
+ * failed lookup does not prevent the change.
+ */
 export async function warnAboutVolumes(
   { agent_id: { value: id } }: api.Agent,
   findScheduler: (() => Promise<Pick<ServicesClient, 'volumes'> | undefined>) | undefined,
   onNotice: NoticeListener,
   { timeoutMs }: AgentSession,
-): Promise<void> {
+): Promise<readonly string[]> {
   try {
     const report = await withinTimeout(timeoutMs, 'the built-in scheduler', async (signal) =>
       (await findScheduler?.())?.volumes(signal),
     );
-    const names = toVolumeRows(report?.volumes ?? []).flatMap(({ agentId, reference }) =>
-      agentId === id ? reference : [],
-    );
+    const rows = toVolumeRows(report?.volumes ?? []).filter(({ agentId }) => agentId === id);
+    const names = rows.flatMap(({ reference, storage }) => (storage === undefined ? reference : []));
     if (names.length > 0)
       onNotice(
         warning(
           `these volumes are lost with the agent, unless its disk returns: ${names.join(', ')}. A project's service waits until you restore or delete its volume. Other apps start on empty ones.`,
         ),
       );
+    return rows.flatMap(({ reference, storage }) => (storage?.state === undefined ? [] : reference));
   } catch (error) {
     if (!(error instanceof MesoError)) throw error;
     onNotice(
       warning(`cannot check the agent for volumes: ${error.message}. See: ${sh`mesoctl volume list --agent ${id}`}`),
     );
+    return [];
   }
+}
+
+/** Warns that marking the agent gone does not release the network volumes with these names. */
+export function strandedWarning({ agent_id }: api.Agent, names: readonly string[], isDrain: boolean): Notice {
+  const release = sh`mesoctl agent gone ${agent_id.value} --powered-off`;
+  return warning(
+    `these volumes stay stranded ${isDrain ? 'unless the drain moves them' : 'while the machine may have them mounted'}: ${names.join(', ')}. Their data is still at the provider. To release them, switch the machine off and run: ${release}`,
+  );
 }
 
 function isRunning({ place, state }: api.Task): boolean {

@@ -10,6 +10,8 @@ export interface ProjectDeletion {
   readonly name: string;
   readonly project: ProjectResource;
   readonly volumes: readonly string[];
+  /** Those of `volumes` that have a class. */
+  readonly networkVolumes?: readonly string[] | undefined;
   readonly secrets: readonly string[];
   readonly hasOrphanedVolumes: boolean;
 }
@@ -21,20 +23,24 @@ export async function planProjectDeletion(name: string, session: ProjectSession)
     (one) => one.role === project.role && one.appId.split(/[/:]/, 2)[1] === name && one.appId !== `/${name}`,
   );
   const stored = all.filter(({ state }) => state !== 'orphaned');
+  const nameOf = (one: (typeof all)[number]) => sharedVolumeIn(one) ?? `${one.appId.slice(1)}:${one.name}`;
   return {
     name,
     project,
-    volumes: [...new Set(stored.map((one) => sharedVolumeIn(one) ?? `${one.appId.slice(1)}:${one.name}`))],
+    volumes: [...new Set(stored.map(nameOf))],
+    networkVolumes: stored.filter(({ storage }) => storage).map(nameOf),
     secrets: Object.keys(project.definition.secrets ?? {}).map((key) => `${name}/${key}`),
     hasOrphanedVolumes: stored.length < all.length,
   };
 }
 
 /** Lists the services, which are always deleted, and the data, which is deleted only on request. */
-export function listDeletedItems({ project, secrets, volumes }: ProjectDeletion) {
+export function listDeletedItems({ networkVolumes, project, secrets, volumes }: ProjectDeletion) {
+  const describe = (name: string) =>
+    `volume ${name}${networkVolumes?.includes(name) ? ' at its storage provider' : ''}`;
   return {
     services: project.services.map(({ id, kind }) => `${kind} ${subjectName(kind, id)}`),
-    data: [...volumes.map((one) => `volume ${one}`), ...secrets.map((one) => `secret ${one}`)],
+    data: [...volumes.map(describe), ...secrets.map((one) => `secret ${one}`)],
   };
 }
 

@@ -26,6 +26,7 @@ import {
 import type { VolumeRow } from '../../fields/services/volume-rows.js';
 import { type NameUse, NON_DESTRUCTIVE } from '../deleted-names.js';
 import { volumeInUseError } from '../volumes.js';
+import { requireMounted } from './network-mounts.js';
 import type { VolumeCatalog } from './volume-catalog.js';
 
 const CONNECT_TIMEOUT_MS = 10_000;
@@ -73,8 +74,10 @@ export class AgentVolumes {
     );
   }
 
-  /** Finds the agent that has a volume. Throws AGENT_UNREACHABLE if it has left the cluster. */
-  static of({ agentId, appId, host, reference }: VolumeRow, catalog: VolumeCatalog): Promise<AgentVolumes> {
+  /** Finds the agent that has a volume. Throws AGENT_UNREACHABLE if it has left the cluster, and like `requireMounted`. */
+  static async of(row: VolumeRow, catalog: VolumeCatalog): Promise<AgentVolumes> {
+    requireMounted(row);
+    const { agentId, appId, host, reference } = row;
     return AgentVolumes.find(agentId, catalog, NON_DESTRUCTIVE).catch((error: unknown) => {
       if (!(error instanceof MesoError) || error.code !== 'NOT_FOUND') throw error;
       throw new MesoError('AGENT_UNREACHABLE', `${reference} is on ${host}, which is no longer in the cluster`, {
@@ -102,7 +105,9 @@ export class AgentVolumes {
     }
   }
 
-  async describe({ id, reference, role, state }: VolumeRow): Promise<AgentVolume> {
+  async describe(row: VolumeRow): Promise<AgentVolume> {
+    requireMounted(row);
+    const { id, reference, role, state } = row;
     const volume = (await this.list()).find((one) => one.id === id && one.role === role);
     if (volume === undefined) throw new MesoError('NOT_FOUND', `${reference} (${state}) has no data on ${this.host}`);
     return volume;

@@ -13,6 +13,7 @@ import { type NameUse, NON_DESTRUCTIVE } from '../deleted-names.js';
 import { resolveAppAndInstance } from '../resolve-app.js';
 import { volumeInUseError } from '../volumes.js';
 import { AgentVolumes } from './agent-volumes.js';
+import { untilMounted } from './network-mounts.js';
 import type { VolumeCatalog } from './volume-catalog.js';
 import {
   chooseVolume,
@@ -113,7 +114,8 @@ export async function withNewReservation<T>(
   );
   try {
     await untilCreated(catalog, { appId, instanceId, host: agent.host }, signal);
-    return await fill((await catalog.ofApp(appId)).filter((row) => row.instanceId === instanceId));
+    const read = async () => (await catalog.ofApp(appId)).filter((row) => row.instanceId === instanceId);
+    return await fill(await untilMounted(read, { signal }));
   } catch (error) {
     // If this fails too, the volume stays listed as importing, and the next import reuses it.
     await catalog
@@ -229,8 +231,11 @@ async function untilCreated(
     const all = outlivesApp({ appId })
       ? await catalog.ofApp(appId)
       : (await catalog.callServices((services, timeout) => services.app(appId, timeout)))?.reservations;
-    const { reason, state = 'deleted' } = all?.find((one) => one.instanceId === instanceId) ?? {};
+    const found = all?.find((one) => one.instanceId === instanceId);
+    const { reason, state = 'deleted' } = found ?? {};
     if (state === 'created' || state === 'importing') return;
+    const network = found && ('place' in found ? found.networkVolumes?.find((one) => one.failure) : found.storage);
+    if (network?.failure !== undefined) throw new MesoError('REFUSED', `${failure}: ${network.failure.message}`);
     if (state !== 'creating')
       throw new MesoError('REFUSED', `${failure}: ${reason ?? `the reservation is ${state}`}`, {
         suggestions: [

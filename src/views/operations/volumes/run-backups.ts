@@ -5,6 +5,7 @@ import { isRunFinished } from '../../../services/records/jobs.js';
 import { BACKUP_INIT_VARIABLE, BACKUP_SHRINK_VARIABLE } from '../../../wire/backup-task.js';
 import type { VolumeRow } from '../../fields/services/volume-rows.js';
 import { type BackupScope, noBackupKeyError } from './backup-scope.js';
+import { isUnmounted, unmountedError } from './network-mounts.js';
 import type { VolumeCatalog } from './volume-catalog.js';
 import { isCurrent } from './volume-reference.js';
 
@@ -25,7 +26,7 @@ interface BackupContext extends Pick<VolumeCatalog, 'callServices'> {
 
 /**
  * Runs the backup jobs sequentially, and returns the first exit status other than 0. A volume that awaits the choice of a
- * copy has no job, so the request is refused after it has saved the others.
+ * copy has no job, and one that is not mounted cannot be read, so the request is refused after it has saved the others.
  */
 export async function runBackups(
   { acceptShrink, init, isAttached, reference }: BackupRequest,
@@ -36,14 +37,16 @@ export async function runBackups(
   const rows = scope.owners.flatMap((owner) => owner.rows.filter(({ name }) => owner.volumeNames.includes(name)));
   for (const warning of scope.uncovered ?? []) report(`Warning: ${warning}.`);
   const held = findHeldVolume(rows);
-  const refusal =
-    held &&
-    new MesoError(
-      'REFUSED',
-      `cannot back up ${held.reference}: after the snapshot restore, another copy may have newer data. Export that copy, and then import or delete it`,
-      { suggestions: ['mesoctl volume list'] },
-    );
+  const unmounted = rows.filter((row) => row.backup !== undefined && isUnmounted(row));
+  const refusal = held
+    ? new MesoError(
+        'REFUSED',
+        `cannot back up ${held.reference}: after the snapshot restore, another copy may have newer data. Export that copy, and then import or delete it`,
+        { suggestions: ['mesoctl volume list'] },
+      )
+    : unmounted[0] && unmountedError(unmounted[0]);
   const jobs = new Set(rows.flatMap(({ backup }) => backup?.jobId ?? []));
+  for (const { backup } of unmounted) jobs.delete(backup?.jobId ?? '');
   if (refusal && jobs.size === 0) throw refusal;
   if (rows.some((row) => row.isUnrestored && isCurrent(row)))
     throw new MesoError(

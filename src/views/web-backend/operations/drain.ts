@@ -28,6 +28,7 @@ const CHANGE_FIELDS = {
   now: z.boolean().optional(),
   deadline: duration,
   maxGrace: duration,
+  poweredOff: z.boolean().optional(),
 };
 
 /** All browser clients of this master share the drains. */

@@ -10,10 +10,17 @@ import {
   toVolumeRows,
   type VolumeRow,
 } from '../../fields/services/volume-rows.js';
+import { formatStorageState } from '../../fields/services/volume-storage.js';
 import { AgentVolumes } from '../../operations/volumes/agent-volumes.js';
 import { sendDismissal } from '../../operations/volumes/dismissal.js';
 import { withUsedBytes } from '../../operations/volumes/used-bytes.js';
-import { isDeletedWith, sendVolumeDeletion, volumeDeletionPrompt, volumeInUseError } from '../../operations/volumes.js';
+import {
+  describeDeletionOutcome,
+  isDeletedWith,
+  sendVolumeDeletion,
+  volumeDeletionPrompt,
+  volumeInUseError,
+} from '../../operations/volumes.js';
 import { MAX_TABLE_ROWS } from '../../web/protocol.js';
 import type { VolumeListRow } from '../../web/volumes-protocol.js';
 import { openVolumeCatalog } from '../backups/web-catalog.js';
@@ -41,7 +48,8 @@ export function subscribeToVolumes(
     const { rows } = await fetchVolumes(context, () => all);
     const byInstance = groupBy(rows, ({ id, instanceId }) => instanceId ?? id);
     return rows.map((row) => {
-      const { agentId, appId, backup, host, isLeftBehind, path, reference, role, size, state, writtenAt } = row;
+      const { agentId, appId, backup, host, isLeftBehind, path, reference, role, size, state, storage, writtenAt } =
+        row;
       const isUnreachable = context.model.tables.agents.get(agentId)?.agent.state === 'UNREACHABLE';
       const { reason, severity } = isUnreachable && row.severity === 'normal' ? AGENT_UNREACHABLE : row;
       const siblings = byInstance.get(row.instanceId ?? row.id) ?? [];
@@ -62,12 +70,17 @@ export function subscribeToVolumes(
         isLeftBehind,
         mounts,
         path,
-        reason,
+        reason: reason ?? storage?.failure?.message,
         reference,
         role,
         severity,
         size,
         state,
+        storage: storage && {
+          className: storage.className,
+          providerId: storage.providerId,
+          state: storage.state && formatStorageState(storage),
+        },
         usedBy: mounts.map((mount) => workloadName(mount.appId)).join(' '),
         writtenAt,
       };
@@ -106,17 +119,15 @@ async function deleteVolume(
 ): Promise<string> {
   const { inventory, rows, volume } = await findVolume(context, key);
   if (volume.state === 'in-use') throw volumeInUseError(volume);
-  const prompt = volumeDeletionPrompt(
-    volume,
-    rows.filter((row) => isDeletedWith(volume, row)),
-  );
+  const deleted = rows.filter((row) => isDeletedWith(volume, row));
+  const prompt = volumeDeletionPrompt(volume, deleted);
   if (prompt.items.join() !== items.join())
     throw new MesoError(
       'REFUSED',
       `${prompt.shown} was not deleted, because it has changed. It is now: ${prompt.items.join(', ')}`,
     );
   await sendVolumeDeletion(volume, inventory);
-  return `${prompt.shown} will be deleted from ${volume.host}.`;
+  return describeDeletionOutcome(prompt.shown, volume, deleted);
 }
 
 async function findVolume(context: BrowserClientContext, key: string) {

@@ -95,7 +95,9 @@ function FoundVolume({ volume, error, activity }: FoundVolumeProps) {
         <>
           <VolumeState volume={volume} />. {state === 'spare' && 'No task uses it now. '}
           {volume.isLeftBehind && 'It may have the only record of some writes. '}
-          {state === 'lost' ? `Its data was on ${host}.` : `Its data is on ${host}.`}
+          {volume.storage
+            ? `Its data is on network storage, and its holder is ${host}.`
+            : `Its data ${state === 'lost' ? 'was' : 'is'} on ${host}.`}
         </>
       }
       crumbs={CRUMBS}
@@ -122,7 +124,7 @@ function ReadError({ error }: { readonly error: string }) {
 }
 
 function Details({ volume, isBusy }: { readonly volume: VolumeListRow; readonly isBusy: boolean }) {
-  const { agentId, backup, host, mounts, path, role, state } = volume;
+  const { agentId, backup, host, mounts, path, role, state, storage } = volume;
   const users = mounts.map((mount) => (
     <p key={`${mount.appId} ${mount.path}`}>
       <VolumeApp id={mount.appId} state={state} /> at <code>{mount.path}</code>
@@ -147,6 +149,9 @@ function Details({ volume, isBusy }: { readonly volume: VolumeListRow; readonly 
               {host}
             </EntityLink>,
           ],
+          ['Class', storage?.className],
+          ['Storage', storage?.state],
+          ['Provider ID', storage?.providerId],
           ['Role', role],
         ]}
       />

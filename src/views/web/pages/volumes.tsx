@@ -79,6 +79,16 @@ const COLUMNS: readonly GridColumn<MeasuredVolume>[] = [
   { heading: 'Last written', cardSlot: 'detail', label: 'last written', cell: (row) => <LastWrite volume={row} /> },
 ];
 
+const STORAGE_COLUMN: GridColumn<MeasuredVolume> = {
+  heading: 'Storage',
+  cardSlot: 'detail',
+  label: 'storage',
+  cell: ({ storage }) =>
+    storage?.className === undefined
+      ? (storage?.providerId ?? <span className="muted">local</span>)
+      : `${storage.className}: ${storage.state}`,
+};
+
 /** Other frameworks choose their own persistence IDs, which are unique only on one agent. */
 function volumePath({ agentId, appId, reference }: VolumeListRow): string {
   return buildPathWithQuery(detailPath('volumes', reference), appId === undefined ? { agent: agentId } : {});
@@ -111,7 +121,7 @@ export default function Volumes() {
         noun="volume"
         lead="A volume keeps an instance's data on one agent. No app uses an orphaned volume, which occupies its disk until you delete it."
         payload={payload && { ...payload, rows }}
-        columns={[...COLUMNS, actions]}
+        columns={[...COLUMNS, ...(rows.some(({ storage }) => storage) ? [STORAGE_COLUMN] : []), actions]}
         placeholder="Filter by app, agent or state"
         example="mesoctl app run NAME --image IMAGE -v data:/data"
       >

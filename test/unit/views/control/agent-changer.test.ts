@@ -23,6 +23,7 @@ function setUp() {
   const scheduler = {
     evacuate: async () => undefined,
     evacuation: async () => ({ tasks: [{ id: '/web', state: 'moving' }] as readonly EvacuatedTask[] }),
+    powerOff: async () => undefined,
     volumes: async () => ({ volumes: [] }),
   };
   const exit = new AbortController();

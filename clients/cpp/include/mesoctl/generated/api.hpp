@@ -125,6 +125,8 @@ struct VolumeSpec {
   std::optional<bool> read_only{};
   /// With `true`, the app starts only on the data that it last wrote in this volume, and never twice. `false` declares a cache, whose loss is not reported. This key requires `size` or `driver`. A change of it restarts nothing.
   std::optional<bool> protect{};
+  /// Puts the volume on the network storage of this class, so that it follows its instance to another agent. The volume needs a `size` of at least 300M, and is protected by default. Its class cannot change.
+  std::optional<std::string> class_{};
   Json extra{};  ///< The fields that this release does not know.
   [[nodiscard]] Json to_json() const;
   static VolumeSpec from_json(const Json& json);
@@ -756,6 +758,8 @@ struct ProjectVolumeSpec {
   std::optional<std::string> rollback{};
   /// With `true`, a service starts only on the data that it last wrote in this volume, and never twice. `false` declares a cache, whose loss is not reported. A change of this key restarts nothing.
   std::optional<bool> protect{};
+  /// Puts the volume on the network storage of this class, so that it follows its services to another agent. The volume needs a `size` of at least 300M, and is protected by default. Its class cannot change.
+  std::optional<std::string> class_{};
   Json extra{};  ///< The fields that this release does not know.
   [[nodiscard]] Json to_json() const;
   static ProjectVolumeSpec from_json(const Json& json);
@@ -2169,6 +2173,14 @@ struct Volume {
   std::string state{};
   /// When a task or an import could last write it. Absent if its agent does not report that.
   std::optional<std::string> written_at{};
+  /// The storage class. Absent for a local volume.
+  std::optional<std::string> storage_class{};
+  /// The storage provider's ID of the volume, once it has been created there.
+  std::optional<std::string> provider_id{};
+  /// The state of a volume with a class, such as `held` while it is mounted on its agent, or `stranded`.
+  std::optional<std::string> storage_state{};
+  /// The host to which a volume with a class is moving.
+  std::optional<std::string> moving_to{};
   Json extra{};  ///< The fields that this release does not know.
   [[nodiscard]] Json to_json() const;
   static Volume from_json(const Json& json);

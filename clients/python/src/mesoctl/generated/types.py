@@ -68,7 +68,8 @@ class VolumeTmpfsSpec(TypedDict):
     gid: NotRequired[int]
     exec: NotRequired[bool]
 
-class VolumeSpec(TypedDict):
+_VolumeSpec = TypedDict("_VolumeSpec", {"class": NotRequired[str]})
+class VolumeSpec(_VolumeSpec):
     """Mounts volumes in the container. The value is a map from mount paths to volumes. Each volume is an object with the keys below, or just a size such as `10G`."""
     size: NotRequired[str]
     """Creates a persistent volume of this size for each instance. Jobs cannot use this key."""
@@ -636,7 +637,8 @@ class ProjectServiceSpec(TypedDict):
     irreversible: NotRequired[bool]
     """Marks a job whose effect cannot be undone, such as a database migration. Once the job has started, mesoctl does not roll back the services that depend on the job. The default is `false`."""
 
-class ProjectVolumeSpec(TypedDict):
+_ProjectVolumeSpec = TypedDict("_ProjectVolumeSpec", {"class": NotRequired[str]})
+class ProjectVolumeSpec(_ProjectVolumeSpec):
     """Defines the project's volumes, by name. Each volume is an object with the keys below, or just a size such as `10G`. An app or job mounts a volume with `volumes: {PATH: NAME}` or `volumes: {PATH: {name, read_only}}`."""
     size: str
     """Sets the disk space to reserve. You can increase the size later, but you cannot reduce it."""
@@ -1585,6 +1587,14 @@ class Volume(TypedDict):
     """The state that `mesoctl volume list` shows."""
     written_at: NotRequired[str]
     """When a task or an import could last write it. Absent if its agent does not report that."""
+    storage_class: NotRequired[str]
+    """The storage class. Absent for a local volume."""
+    provider_id: NotRequired[str]
+    """The storage provider's ID of the volume, once it has been created there."""
+    storage_state: NotRequired[str]
+    """The state of a volume with a class, such as `held` while it is mounted on its agent, or `stranded`."""
+    moving_to: NotRequired[str]
+    """The host to which a volume with a class is moving."""
 
 class VolumePage(TypedDict):
     """A page of volumes."""

@@ -27,12 +27,15 @@ export default function AgentDialog({ agentId, kind, onClose }: AgentDialogProps
   const cluster = useClusterName();
   const entity = useEntity('agents', agentId);
   const [options, setOptions] = useState<DrainOptions>({});
-  const request = { agentId, kind, ...options };
+  // Undefined until the user touches the checkbox, which then stays while the preview reloads.
+  const [poweredOff, setPoweredOff] = useState<boolean>();
+  const request = { agentId, kind, ...options, ...(poweredOff && { poweredOff }) };
   const preview = useRequest({ ask: 'previewAgentChange', ...request });
   if (entity === undefined) return null;
   const name = String(entity.row?.cells.host || shortId(agentId));
   const acceptsUnmovedApps = preview.state === 'success' && preview.value.cannotMoveApps;
   const isGone = kind === 'gone';
+  const offersPowerOff = poweredOff !== undefined || (preview.state === 'success' && preview.value.hasNetworkVolumes);
   return (
     <ConfirmDialog
       permission="machines"
@@ -48,6 +51,16 @@ export default function AgentDialog({ agentId, kind, onClose }: AgentDialogProps
         <Plan preview={preview} />
       </div>
       {kind === 'drain' && <DrainFields onChange={(changes) => setOptions({ ...options, ...changes })} {...options} />}
+      {isGone && offersPowerOff && (
+        <label>
+          <input
+            type="checkbox"
+            checked={poweredOff === true}
+            onChange={({ target }) => setPoweredOff(target.checked)}
+          />{' '}
+          The machine is switched off: release its volumes for other agents
+        </label>
+      )}
     </ConfirmDialog>
   );
 }

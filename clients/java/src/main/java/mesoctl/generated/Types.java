@@ -165,6 +165,10 @@ public final class Types {
     public String disk() { return readField("disk", STRING); }
     /** Selects the type of disk for a persistent volume. The default is <code>root</code>. Values: <code>root</code>, <code>path</code>, <code>mount</code>. */
     public VolumeSpec disk(String value) { set("disk", value); return this; }
+    /** Puts the volume on the network storage of this class, so that it follows its instance to another agent. The volume needs a <code>size</code> of at least 300M, and is protected by default. Its class cannot change. */
+    public String classValue() { return readField("class", STRING); }
+    /** Puts the volume on the network storage of this class, so that it follows its instance to another agent. The volume needs a <code>size</code> of at least 300M, and is protected by default. Its class cannot change. */
+    public VolumeSpec classValue(String value) { set("class", value); return this; }
     /** Mounts this path of the agent's file system in the container. */
     public String host() { return readField("host", STRING); }
     /** Mounts this path of the agent's file system in the container. */
@@ -1618,6 +1622,10 @@ public final class Types {
     public String disk() { return readField("disk", STRING); }
     /** Selects the type of disk for the volume. This key requires <code>per_instance: true</code>. The default is <code>root</code>. Values: <code>root</code>, <code>path</code>, <code>mount</code>. */
     public ProjectVolumeSpec disk(String value) { set("disk", value); return this; }
+    /** Puts the volume on the network storage of this class, so that it follows its services to another agent. The volume needs a <code>size</code> of at least 300M, and is protected by default. Its class cannot change. */
+    public String classValue() { return readField("class", STRING); }
+    /** Puts the volume on the network storage of this class, so that it follows its services to another agent. The volume needs a <code>size</code> of at least 300M, and is protected by default. Its class cannot change. */
+    public ProjectVolumeSpec classValue(String value) { set("class", value); return this; }
     /** Initializes a new volume with a copy of the image's files at the mount path. The default is <code>true</code>. */
     public Boolean fill() { return readField("fill", BOOLEAN); }
     /** Initializes a new volume with a copy of the image's files at the mount path. The default is <code>true</code>. */
@@ -3155,6 +3163,14 @@ public final class Types {
     public String stateAsString() { return readField("state", STRING); }
     /** When a task or an import could last write it. Absent if its agent does not report that. */
     public String writtenAt() { return readField("written_at", STRING); }
+    /** The storage class. Absent for a local volume. */
+    public String storageClass() { return readField("storage_class", STRING); }
+    /** The storage provider's ID of the volume, once it has been created there. */
+    public String providerId() { return readField("provider_id", STRING); }
+    /** The state of a volume with a class, such as <code>held</code> while it is mounted on its agent, or <code>stranded</code>. */
+    public String storageState() { return readField("storage_state", STRING); }
+    /** The host to which a volume with a class is moving. */
+    public String movingTo() { return readField("moving_to", STRING); }
   }
 
   /** A page of volumes. */

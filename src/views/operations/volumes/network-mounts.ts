@@ -1,0 +1,72 @@
+/** Checks and awaits the mounts of volumes with a class. An agent can read or write such a volume only while it is mounted. */
+
+import { MesoError } from '../../../base/error.js';
+import { pause } from '../../../base/system/pause.js';
+import { formatElapsedMs } from '../../../base/text/format.js';
+import { sh } from '../../../base/text/shell-word.js';
+import type { VolumeRow } from '../../fields/services/volume-rows.js';
+import { formatStorageState } from '../../fields/services/volume-storage.js';
+
+const POLL_MS = 500;
+/** Allows for a detach, an attach and a mount, each of which a plugin may take two minutes for. */
+const MOUNT_TIMEOUT_MS = 6 * 60_000;
+
+export function isUnmounted({ storage }: VolumeRow): boolean {
+  return storage?.state !== undefined && storage.state !== 'held';
+}
+
+export function unmountedError({ agentId, host, reference, storage }: VolumeRow): MesoError {
+  if (storage?.state === 'stranded')
+    return new MesoError(
+      'AGENT_UNREACHABLE',
+      `${reference} is stranded on ${host}, which may still have it mounted. Reconnect that agent, or switch its machine off and release the volume`,
+      { suggestions: [sh`mesoctl agent gone ${agentId} --powered-off`] },
+    );
+  const advice = storage?.failure?.message ?? 'Try again when its storage state is held';
+  return new MesoError(
+    'REFUSED',
+    `${reference} is not mounted on ${host} (${formatStorageState(storage)}). ${advice}`,
+    {
+      suggestions: [sh`mesoctl volume show ${reference}`],
+    },
+  );
+}
+
+export function requireMounted(row: VolumeRow): void {
+  if (isUnmounted(row)) throw unmountedError(row);
+}
+
+interface MountWait {
+  /** Whether to wait for the volume. */
+  readonly isPending?: (row: VolumeRow) => boolean;
+  /** The `since` of a failure that precedes the wait, and therefore does not end it. */
+  readonly earlierFailureAt?: number | undefined;
+  readonly signal?: AbortSignal;
+  readonly sleep?: typeof pause;
+}
+
+/** Reads volumes until none is pending, and returns them. Rejects if one fails or is stranded, and at the deadline. */
+export async function untilMounted(
+  read: () => Promise<readonly VolumeRow[]>,
+  { earlierFailureAt, isPending = isUnmounted, signal, sleep = pause }: MountWait,
+): Promise<readonly VolumeRow[]> {
+  for (let waitedMs = 0; ; waitedMs += POLL_MS) {
+    const rows = await read();
+    const pending = rows.filter(isPending);
+    const [first] = pending;
+    if (first === undefined) return rows;
+    const failed = pending.find(
+      ({ storage }) =>
+        storage?.state === 'stranded' || (storage?.failure && storage.failure.since !== earlierFailureAt),
+    );
+    if (failed !== undefined) throw unmountedError(failed);
+    if (waitedMs >= MOUNT_TIMEOUT_MS)
+      throw new MesoError(
+        'TIMEOUT',
+        `${first.reference} was not mounted within ${formatElapsedMs(MOUNT_TIMEOUT_MS)} (${formatStorageState(first.storage)})`,
+        { suggestions: [sh`mesoctl volume show ${first.reference}`] },
+      );
+    await sleep(POLL_MS, signal);
+    signal?.throwIfAborted();
+  }
+}

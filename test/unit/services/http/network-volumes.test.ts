@@ -1,0 +1,97 @@
+/** The routes that report, adopt and release volumes with a class. */
+import { expect, it } from 'vitest';
+import type { AppReport } from '../../../../src/services/api/reports.js';
+import type { NetworkVolume } from '../../../../src/services/records/network-volumes.js';
+import type { ReservationStatus } from '../../../../src/services/records/reservations.js';
+import { networkVolumeSection } from '../../../../src/views/fields/details/agent.js';
+import { volumeSection } from '../../../../src/views/fields/services/app-volumes.js';
+import { toVolumeRows } from '../../../../src/views/fields/services/volume-rows.js';
+import { startPort } from './fixture.js';
+
+const INSTANCE = 'db.instance-00000000-0000-0000-0000-000000000001';
+const VOLUME: NetworkVolume = {
+  ...{ name: 'data', id: 'db#data#1', className: 'cloud', plugin: 'csi.example.com', fsType: 'xfs', size: 2048 },
+  ...{ step: 'releasing', parameters: { key: 'private' }, publishContext: { device: 'private' } },
+  ...{
+    provider: { id: 'vol-1', size: 2048, context: { share: 'private' } },
+    nodeIds: ['private'],
+    formerNodeIds: ['private'],
+  },
+};
+const MOVE = { cause: 'drain', agentId: 'S2', host: 'a2', since: 0 } as const;
+
+async function startWith(more: Partial<ReservationStatus> = {}) {
+  const port = await startPort();
+  await port.ask('PUT', '/v2/apps/db', { id: '/db', cmd: 'x' });
+  port.services.reservations.push({
+    ...{ instanceId: INSTANCE, appId: '/db', role: '*', state: 'created', createdAt: 0, incarnation: 1 },
+    ...{ place: { agentId: 'S1', host: 'a1', ports: [] }, networkVolumes: [VOLUME], ...more },
+  } as ReservationStatus);
+  return { ...port, get: async (path: string) => (await port.ask('GET', `/mesoctl/${path}`)).json };
+}
+
+it.each<[Partial<ReservationStatus>, object]>([
+  [{ move: MOVE }, { storage_state: 'releasing', moving_to: 'a2' }],
+  [{ isStranded: true }, { storage_state: 'stranded' }],
+  [{ state: 'released' }, { state: 'deleting' }],
+  [{ state: 'released', appId: '/shop:data', size: 2048 }, { state: 'deleting' }],
+])('lists a volume that no inventory has: %j', async (more, expected) => {
+  const { items } = await (await startWith(more)).get('v2/volumes');
+  expect(items).toMatchObject([
+    { id: VOLUME.id, host: 'a1', size_mb: 2048, storage_class: 'cloud', provider_id: 'vol-1', ...expected },
+  ]);
+});
+
+it.each(['v1/apps/db', 'v1/volumes', 'v2/volumes'])(
+  'serves no parameters, contexts or node IDs at %s',
+  async (path) => {
+    const text = JSON.stringify(await (await startWith()).get(path));
+    expect(text).toContain('vol-1');
+    expect(text).not.toContain('private');
+  },
+);
+
+it('shows the class, the state and the destination for the app and for both agents', async () => {
+  const { get } = await startWith({ move: MOVE });
+  const rows = toVolumeRows((await get('v1/volumes')).volumes);
+  const shown = /"cloud".*"releasing, moving to a2"/;
+  expect(JSON.stringify(volumeSection((await get('v1/apps/db')) as AppReport))).toMatch(shown);
+  expect(['S1', 'S2', 'S3'].map((id) => shown.test(JSON.stringify(networkVolumeSection(id, rows))))).toEqual([
+    true,
+    true,
+    false,
+  ]);
+});
+
+it('adds no columns for an app with only local volumes', async () => {
+  const { get } = await startWith({ networkVolumes: undefined });
+  expect(JSON.stringify(volumeSection(await get('v1/apps/db')))).not.toContain('Storage');
+});
+
+it('submits a power-off and an adoption only for an administrator', async () => {
+  const { ask, get, master, services } = await startWith();
+  master.callers.set('Bearer root', { principal: 'root', level: 'ADMIN', security: 'required' });
+  const admin = { authorization: 'Bearer root' };
+  const adoption = { name: 'data', providerId: 'vol-2', context: { share: '/a' } };
+  await ask('POST', '/mesoctl/v1/power-offs/S1', {}, admin);
+  await ask('POST', `/mesoctl/v1/volumes/adoptions/${INSTANCE}`, adoption, admin);
+  expect(services.asked.slice(-2).map(({ change }) => change)).toMatchObject([
+    { type: 'power-off', agentId: 'S1' },
+    { type: 'adopt-volume', appId: '/db', instanceId: INSTANCE, ...adoption },
+  ]);
+  expect((await ask('GET', '/mesoctl/v1/volumes', undefined, admin)).json.mayPowerOff).toBe(true);
+  expect((await get('v1/volumes')).mayPowerOff).toBe(false);
+  expect((await ask('POST', '/mesoctl/v1/power-offs/S1', {})).status).toBe(403);
+});
+
+it.each([
+  { providerId: '' },
+  { name: 1 },
+  { context: { port: 1 } },
+  { context: ['a'] },
+  { providerId: 'x'.repeat(9000) },
+])('rejects an invalid adoption: %#', async (more) => {
+  const { ask } = await startWith();
+  const body = { name: 'data', providerId: 'vol-2', ...more };
+  expect((await ask('POST', `/mesoctl/v1/volumes/adoptions/${INSTANCE}`, body)).status).toBe(422);
+});
