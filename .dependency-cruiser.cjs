@@ -78,7 +78,7 @@ const folderLayers = {
   'cli/shared': 'args output errors input files sessions list tasks logs waiting',
   'cli/cluster': 'agent daemon framework maintenance master offer quota store upgrade',
   'cli/access': 'context account proxy security team',
-  'cli/workloads': 'image sandbox task secret launch route app job volume project deploy',
+  'cli/workloads': 'image sandbox task secret launch route app job volume storage project deploy',
   'cli/inspect': 'events notify problem show top why',
   'cli/tools': 'completion dev emulate import migrate simulate single-executable',
   daemon: 'config metrics lifecycle libprocess link http auth master agent ingress emulator dev',

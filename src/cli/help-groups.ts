@@ -17,7 +17,7 @@ export const COMMAND_GROUPS: readonly HelpSection<string>[] = [
   ['Run workloads', ['app', 'project', 'job', 'task', 'secret', 'volume', 'image', 'route']],
   ['Watch and debug', ['why', 'problem', 'ui', 'events', 'usage', 'notify']],
   ['Operate the cluster', ['master', 'agent', 'ingress', 'services', 'maintenance', 'upgrade', 'doctor', 'migrate']],
-  ['Share resources', ['role', 'quota', 'framework', 'offer', 'store']],
+  ['Share resources', ['role', 'quota', 'storage', 'framework', 'offer', 'store']],
   ['Log in and control access', ['login', 'logout', 'whoami', 'context', 'user', 'team', 'token', 'sso', 'security']],
   ['Tools', ['dev', 'simulate', 'emulate', 'proxy', 'completion']],
 ];

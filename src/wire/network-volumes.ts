@@ -4,6 +4,9 @@ import type * as mesos from './gen/mesos.js';
 
 export type StringMap = Readonly<Record<string, string>>;
 
+/** The names of storage classes. The types of CSI plugins have the same form. */
+export const STORAGE_CLASS_NAME = /^[A-Za-z0-9][\w.-]{0,62}$/;
+
 /** The disk space in MB that the persistent volume of a network volume takes on its agent. */
 export const NETWORK_VOLUME_DISK_MB = 1;
 

@@ -193,7 +193,7 @@ const projectChangeSchema = z
     description: 'The release of a project document, for which `changes` is empty, or of the dry run of a rollback.',
   });
 
-const warnings = z
+export const warnings = z
   .array(z.object({ path: path.optional(), message: z.string() }).meta({ id: 'Warning' }))
   .describe('Warnings about a part of a document, which have a path, and about the request as a whole.');
 

@@ -6,6 +6,7 @@ import { z } from 'zod';
 import * as changes from './changes.js';
 import { projectPage, projectResource, releaseList, releaseResource } from './projects.js';
 import * as resources from './resources.js';
+import * as storage from './storage-classes.js';
 
 export interface Operation {
   readonly method: 'get' | 'post' | 'delete';
@@ -115,6 +116,19 @@ export const OPERATIONS = {
     summary: 'Returns a persistent volume.',
     response: resources.volumeResource,
   },
+  listStorageClasses: {
+    method: 'get',
+    path: 'storage-classes',
+    summary: 'Returns a page of the storage classes that the caller may use.',
+    query: resources.pageQuery,
+    response: storage.storageClassPage,
+  },
+  getStorageClass: {
+    method: 'get',
+    path: 'storage-classes/{name}',
+    summary: 'Returns a storage class.',
+    response: storage.storageClassResource,
+  },
   listEvents: {
     method: 'get',
     path: 'events',
@@ -185,6 +199,19 @@ export const OPERATIONS = {
     summary: 'Deletes the data of a persistent volume that no task uses.',
     query: changes.deleteVolumeQuerySchema,
     response: changes.changeResponseSchema,
+  },
+  setStorageClass: {
+    method: 'post',
+    path: 'storage-classes',
+    summary: 'Creates a storage class, or changes the given settings of one. It needs the level admin.',
+    body: storage.storageClassRequest,
+    response: storage.storageClassResponse,
+  },
+  deleteStorageClass: {
+    method: 'delete',
+    path: 'storage-classes/{name}',
+    summary: 'Deletes a storage class that no volume, app or project uses. It needs the level admin.',
+    response: storage.storageClassResponse,
   },
 } as const satisfies Readonly<Record<string, Operation>>;
 

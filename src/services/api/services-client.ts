@@ -17,7 +17,8 @@ import {
   type SchedulerConnectionOptions,
   type SchedulerRequest,
 } from './connection/scheduler-connection.js';
-import { HttpNativeClient, type NativeClient, withFallback } from './native-client.js';
+import type { StorageClassRequest, StorageClassResource, StorageClassResponse } from './storage-classes.js';
+import { HttpNativeClient, NATIVE_API_PATH, type NativeClient, withFallback } from './native-client.js';
 import type { ProjectSummary } from './projects.js';
 import type {
   AppHistory,
@@ -54,6 +55,8 @@ export interface RunMemberQuery {
 /** Maximum length of one event in the stream. */
 const MAX_EVENT_CHARS = 2 ** 24;
 
+const STORAGE_CLASSES = `${NATIVE_API_PATH}/storage-classes`;
+
 export class ServicesClient {
   readonly native: NativeClient;
   readonly #connection: SchedulerConnection;
@@ -76,6 +79,26 @@ export class ServicesClient {
       if (isNotFound(error)) return [];
       throw error;
     });
+  }
+
+  /** Lists the storage classes that the caller may use. A cluster has no more than fit on one page. */
+  async storageClasses(signal: AbortSignal): Promise<readonly StorageClassResource[]> {
+    const page = await this.#request({ path: `${STORAGE_CLASSES}?limit=500` }, signal);
+    return (page as { readonly items: readonly StorageClassResource[] }).items;
+  }
+
+  async storageClass(name: string, signal: AbortSignal): Promise<StorageClassResource> {
+    const path = `${STORAGE_CLASSES}/${encodeURIComponent(name)}`;
+    return (await this.#request({ path }, signal)) as StorageClassResource;
+  }
+
+  async setStorageClass(json: StorageClassRequest, signal: AbortSignal): Promise<StorageClassResponse> {
+    return (await this.#request({ path: STORAGE_CLASSES, json }, signal)) as StorageClassResponse;
+  }
+
+  async deleteStorageClass(name: string, signal: AbortSignal): Promise<StorageClassResponse> {
+    const path = `${STORAGE_CLASSES}/${encodeURIComponent(name)}`;
+    return (await this.#request({ path, method: 'DELETE' }, signal)) as StorageClassResponse;
   }
 
   /** Lists the apps. If `name` is exactly the id of an app, the scheduler may return only that app. */

@@ -3,6 +3,7 @@
 import { type Rejection, reject } from '../../base/rejection.js';
 import { quotedExcerpt } from '../decode-error.js';
 import type { CiRule, Team, TeamPolicy } from '../gen/mesoctl-teams.js';
+import { STORAGE_CLASS_NAME } from '../network-volumes.js';
 import { validateRunLimits } from '../run-limits.js';
 import { validateQuotaConfigs } from './quota.js';
 import { SYSTEM_USER, USER_NAME } from './security-call.js';
@@ -31,13 +32,15 @@ export function validateTeam(team: Team): Rejection | undefined {
 }
 
 export function findTeamError(team: Team): TeamError | undefined {
-  const { ci = [], deploy_ci = [], domains, listen = [], members, name, policy, quota, share } = team;
+  const { ci = [], deploy_ci = [], domains, listen = [], members, name, policy, quota, share, storage = {} } = team;
   if (Buffer.byteLength(JSON.stringify(team)) > MAX_TEAM_BYTES)
     return { key: 'members', why: `the team has more than ${MAX_TEAM_BYTES} bytes: list groups instead of accounts` };
   if (share !== undefined && !(share > 0 && share <= 100))
     return invalid('share', `${share}%`, 'above 0% and at most 100%');
   const range = listen.find(({ begin, end }) => begin < 1 || begin > end || end > 65_535);
   if (range !== undefined) return invalid('listen', `${range.begin}-${range.end}`, 'a range of ports from 1 to 65535');
+  const size = Object.values(storage).find((mb) => !(Number.isSafeInteger(mb) && mb >= 0));
+  if (size !== undefined) return invalid('storage', `${size}M`, 'a whole number of megabytes');
   const quotaError =
     validateRunLimits({ ...quota?.run_limits, role: name }) ?? validateQuotaConfigs([{ role: name, ...quota }]);
   const accounts = [...(members?.operate ?? []), ...(members?.view ?? [])].filter(
@@ -47,6 +50,7 @@ export function findTeamError(team: Team): TeamError | undefined {
     matchAll('name', [name], NAME, 'a top-level role of up to 63 letters, digits, ".", "_" and "-"') ??
     matchAll('members', accounts, USER_NAME, `an account name or ${GROUP_PREFIX}NAME`) ??
     matchAll('domains', domains, DOMAIN, 'a lowercase domain without "*". It includes its subdomains') ??
+    matchAll('storage', Object.keys(storage), STORAGE_CLASS_NAME, 'the name of a storage class') ??
     [...ci, ...deploy_ci].map(validateCiRule).find(Boolean) ??
     validatePolicy(policy) ??
     (quotaError && { key: 'quota', why: quotaError.message })

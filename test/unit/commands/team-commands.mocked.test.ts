@@ -159,3 +159,12 @@ test.each([
   expect(console.printMessage.mock.calls).toEqual(Array(warnings).fill([expect.stringMatching(/framework Aurora: /)]));
   expect(sent()).toHaveLength(1);
 });
+
+test.each([true, false])('apply warns only if the leader omits the key storage: %s', async (isOmitted) => {
+  const storage = { cloud: 1024 };
+  const { change, console } = cluster({ files: [{ storage }] });
+  change.mockResolvedValue({ teams: [isOmitted ? SHOP : { ...SHOP, storage }] });
+  await applyTeams([], {} as never);
+  expect(console.printMessage.mock.calls.join().includes('does not know the key storage')).toBe(isOmitted);
+  expect(readWorkloads).not.toHaveBeenCalled();
+});

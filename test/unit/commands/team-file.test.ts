@@ -104,3 +104,12 @@ test('an adopted role keeps every use that a team can have', () => {
   expect(listNewViolations([workload], NO_TEAMS, teams)).toEqual([expect.stringMatching(/^app \/web: .*root/)]);
   expect(listNewViolations([workload], teams, teams)).toEqual([]);
 });
+
+test('the key storage is read in MB, printed and validated', async () => {
+  const withStorage = (text: string) => read(`kind: team\nname: shop\nstorage: ${text}\n`);
+  const team = await withStorage('{fast: 512, cloud: 500G}');
+  expect(team.storage).toEqual({ cloud: 512_000, fast: 512 });
+  expect(toTeamDocument(team).storage).toEqual({ cloud: '500G', fast: '512M' });
+  await expect(withStorage('{cloud: much}')).rejects.toThrow('storage.cloud');
+  await expect(withStorage('{a/b: 1G}')).rejects.toThrow('the name of a storage class');
+});

@@ -8,7 +8,7 @@ import { isRejection } from '../../../base/rejection.js';
 import { isScalar } from '../../../base/text/yaml.js';
 import { type ParsedYamlDocument, yamlErrorAtOffset } from '../../../base/text/yaml-text.js';
 import { parseAmount, validateResourceSpelling } from '../../../offers/resources/amount-text.js';
-import { DURATION } from '../../../services/formats/native/units.js';
+import { DURATION, SIZE, type Unit } from '../../../services/formats/native/units.js';
 import { MAX_REPORTED_ERRORS, nodeAt, plainValue } from '../../../services/formats/parse-definitions.js';
 import { mapSchema, parseWithCoercion, strictSchemaFactory } from '../../../services/spec/schemas/schema.js';
 import type { FieldError, FieldPath } from '../../../services/spec/spec-errors.js';
@@ -30,12 +30,14 @@ const amounts = mapSchema(z.string()).transform((texts, context) =>
   }),
 );
 
-const seconds = z.string().transform((text, context) => {
-  const value = DURATION.parse(text);
-  if (!isRejection(value)) return Math.ceil(value);
-  context.addIssue({ code: 'custom', message: value.message });
-  return 0;
-});
+const wholeAmount = (unit: Unit) =>
+  z.string().transform((text, context) => {
+    const value = unit.parse(text);
+    if (!isRejection(value)) return Math.ceil(value);
+    context.addIssue({ code: 'custom', message: value.message });
+    return 0;
+  });
+const seconds = wholeAmount(DURATION);
 
 const portRange = z
   .string()
@@ -71,6 +73,7 @@ const teamSchema = fields({
   host_user: z.string().optional(),
   host_paths: mapSchema(z.enum(['ro', 'rw'])).default({}),
   driver_volumes: mapSchema(fields({ names, options: names })).default({}),
+  storage: mapSchema(wholeAmount(SIZE)).optional(),
   networks: z.array(z.string()).default([DEFAULT_NETWORK]),
   without_image: z.boolean().optional(),
   seccomp: z.string().optional(),
@@ -81,8 +84,8 @@ const teamSchema = fields({
     .transform((text) => Number.parseFloat(text))
     .optional(),
 }).transform(
-  ({ ci, domains, driver_volumes, host_paths, kind: _, listen, members, name, quota, share, ...policy }): Team => ({
-    ...{ name, members, domains, listen, share },
+  ({ ci, domains, driver_volumes, host_paths, kind: _, listen, members, name, quota, share, storage, ...policy }): Team => ({
+    ...{ name, members, domains, listen, share, storage },
     ci: ci?.flatMap(({ level, ...rule }) => (level === 'operate' ? rule : [])),
     deploy_ci: ci?.flatMap(({ level, ...rule }) => (level === 'deploy' ? rule : [])),
     quota: {

@@ -1,4 +1,4 @@
-/** Names of projects, apps and jobs, for completion. */
+/** Names of projects, apps, jobs and storage classes, for completion. */
 import type { Access } from '../../../client/access.js';
 import type { OperatorClient } from '../../../client/operator-client.js';
 import { waitForSchedulerAddress } from '../../../services/api/connection/find-services.js';
@@ -12,7 +12,7 @@ interface Named {
 export async function fetchWorkloadNames(
   client: Pick<OperatorClient, 'callExtension'>,
   access: Access | undefined,
-  kind: 'PROJECTS' | 'APPS' | 'JOBS',
+  kind: 'PROJECTS' | 'APPS' | 'JOBS' | 'STORAGE_CLASSES',
   signal: AbortSignal,
 ): Promise<readonly Named[]> {
   const services = new ServicesClient({ address: await waitForSchedulerAddress(client, signal), access });
@@ -21,6 +21,8 @@ export async function fetchWorkloadNames(
       names: [name],
       description: verdict.code,
     }));
+  if (kind === 'STORAGE_CLASSES')
+    return (await services.storageClasses(signal)).map(({ name, plugin }) => ({ names: [name], description: plugin }));
   if (kind === 'JOBS')
     return (await services.jobs(signal)).map(({ runs, spec }) => ({
       names: [spec.id],

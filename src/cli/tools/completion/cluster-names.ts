@@ -100,7 +100,7 @@ async function fetchNames(
       const paths = await completeSandboxPaths(client, task ?? '', reference, signal);
       return { known: paths.map((path) => ({ names: [path], description: '' })), isWhole: true };
     }
-    if (kind === 'PROJECTS' || kind === 'APPS' || kind === 'JOBS') {
+    if (kind === 'PROJECTS' || kind === 'APPS' || kind === 'JOBS' || kind === 'STORAGE_CLASSES') {
       const { fetchWorkloadNames } = await import('../../shared/sessions/services-names.js');
       return { known: await fetchWorkloadNames(client, access, kind, signal), isWhole: true };
     }
@@ -136,6 +136,7 @@ type Findable = Exclude<
   | 'MASTERS'
   | 'SANDBOX_PATHS'
   | 'SECRETS'
+  | 'STORAGE_CLASSES'
   | 'TEAMS'
   | 'USERS'
   | 'TOKENS'

@@ -32,6 +32,7 @@ export type DynamicCompletionKind =
   | 'APPS'
   | 'JOBS'
   | 'SECRETS'
+  | 'STORAGE_CLASSES'
   | 'SANDBOX_PATHS';
 
 export interface Completion {
@@ -112,6 +113,7 @@ const LIVE_KINDS: Readonly<Record<string, DynamicCompletionKind>> = {
   APP: 'APPS',
   JOB: 'JOBS',
   SECRET: 'SECRETS',
+  CLASS: 'STORAGE_CLASSES',
 };
 const FILE_KINDS = new Set(['FILE', 'PATH', 'DIR']);
 

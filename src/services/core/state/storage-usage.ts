@@ -2,6 +2,7 @@
 
 import { groupBy } from '../../../base/group-by.js';
 import { formatExactSizes } from '../../../base/text/format.js';
+import { sh } from '../../../base/text/shell-word.js';
 import { teamOf } from '../../../security/rules/teams.js';
 import type { Team } from '../../../wire/gen/mesoctl-teams.js';
 import type { NetworkVolume } from '../../records/network-volumes.js';
@@ -101,7 +102,7 @@ export function findStorageRefusal(view: StorageView, change: StorageChange): st
 function describeUnknownClass({ storageClasses }: StorageView, className: string, team: Team | undefined): string {
   const names = [...storageClasses.keys()].filter((name) => !team || storageLimitOf(team, name) !== undefined).sort();
   const choice = names.length > 0 ? `Use one of: ${names.join(', ')}. Or have` : 'Have';
-  return `storage class ${className} does not exist. ${choice} an administrator create it: mesoctl storage set ${className} --plugin PLUGIN`;
+  return `storage class ${className} does not exist. ${choice} an administrator create it: ${sh`mesoctl storage set ${className} --plugin PLUGIN`}`;
 }
 
 function describeExcess(team: Team, className: string, total: number): string | undefined {

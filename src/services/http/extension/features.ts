@@ -6,6 +6,7 @@ import type { ServicesView } from '../../core/model/view.js';
 import { needsUnreserve } from '../../core/state/reservation-states.js';
 import { isRunBlocked, isRunFinished } from '../../records/jobs.js';
 import { outlivesApp } from '../../records/reservations.js';
+import { APP_FIELDS } from '../../spec/fields.js';
 import {
   newFeaturesOfApp,
   newFeaturesOfJob,
@@ -56,8 +57,11 @@ export async function listUsedFeatures({
   for (const [name, [{ plan }]] of view.projects) add(name, { role: plan.spec.role }, newFeaturesOfProject(plan.spec));
   // Volumes without an app, such as those of a deleted project, also count as using projects: an older scheduler would
   // destroy them.
-  for (const one of view.allReservations())
+  for (const one of view.allReservations()) {
     if (outlivesApp(one) && !needsUnreserve(one)) add(one.appId, { role: one.role }, [PROJECTS_FEATURE]);
+    // Released volumes count too, because an older scheduler would drop their records and leave them at the provider.
+    if (one.networkVolumes !== undefined) add(one.appId, { role: one.role }, [APP_FIELDS.volumeClasses.feature]);
+  }
   return jsonReply({
     features: [...features],
     examples: [...examples],

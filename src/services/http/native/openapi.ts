@@ -20,7 +20,7 @@ const ERRORS: readonly (readonly [status: number, name: string, description: str
 ];
 
 const PATH_PARAMETERS: Readonly<Record<string, string>> = {
-  name: 'The name of the project, app or job. Its slashes need no escaping.',
+  name: 'The name of the project, app, job or storage class. Its slashes need no escaping.',
   number: 'The number of the release.',
   id: 'The id of the run or volume.',
   task: 'The id of the task.',

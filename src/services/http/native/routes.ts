@@ -11,6 +11,7 @@ import { READ_ROUTES } from './read-routes.js';
 import { defineRoute, type NativeRoute } from './route.js';
 import { submitRun } from './runs.js';
 import { submitServiceRun } from './service-run.js';
+import { STORAGE_CLASS_ROUTES } from './storage-classes.js';
 
 const CHANGE_ROUTES: readonly NativeRoute[] = [
   defineRoute('plan', (request, { body }) => submitProject(request, body, true) ?? planDocuments(request, body)),
@@ -46,6 +47,7 @@ const INFO: InfoResource = {
     'service-runs',
     'run-changes',
     'file-access',
+    'storage-classes',
   ],
 };
 
@@ -62,4 +64,5 @@ export const NATIVE_ROUTES: readonly NativeRoute[] = [
   ...READ_ROUTES,
   LOG_ROUTE,
   ...CHANGE_ROUTES,
+  ...STORAGE_CLASS_ROUTES,
 ];

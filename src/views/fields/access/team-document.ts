@@ -1,7 +1,7 @@
 /** Converts a team to the document of a team file. */
 import { formatExactAmounts } from '../../../offers/resources/amount-text.js';
 import { DEFAULT_TEAM_SHARE_PERCENT } from '../../../security/rules/shares.js';
-import { DURATION } from '../../../services/formats/native/units.js';
+import { DURATION, SIZE } from '../../../services/formats/native/units.js';
 import type { CiRule, Quota, Team } from '../../../wire/gen/mesoctl-teams.js';
 import { formatPortRange } from '../details/role.js';
 
@@ -18,6 +18,7 @@ export function toTeamDocument({
   policy,
   quota,
   share,
+  storage = {},
 }: Team) {
   const { driver_volumes = [], host_paths = [], networks } = policy;
   const { account_limit, default_timeout, max_priority, max_timeout } = quota?.run_limits ?? {};
@@ -53,6 +54,7 @@ export function toTeamDocument({
     driver_volumes: unlessEmpty(
       mapSorted(volumes, (one) => ({ names: sorted(one.names), options: sorted(one.options) })),
     ),
+    storage: unlessEmpty(mapSorted(storage, (mb) => SIZE.format(mb))),
     // Networks are not sorted, because the first one can serve as the default network.
     networks: networks?.join() === DEFAULT_NETWORK ? undefined : networks,
     without_image: policy.without_image || undefined,

@@ -1,6 +1,6 @@
 /** Describes a role: its share, and its resources compared with its quota. Pure. */
 
-import { formatCount, formatShare } from '../../../base/text/format.js';
+import { formatCount, formatMegabytes, formatShare } from '../../../base/text/format.js';
 import { DEFAULT_TEAM_SHARE_PERCENT } from '../../../security/rules/shares.js';
 import type { Amounts } from '../../../wire/gen/mesoctl-api.js';
 import type { PortRange, Team } from '../../../wire/gen/mesoctl-teams.js';
@@ -51,6 +51,7 @@ function teamSection({
   members,
   policy,
   share = DEFAULT_TEAM_SHARE_PERCENT,
+  storage = {},
 }: Team): DetailSection {
   const lists = {
     Operators: members?.operate,
@@ -64,6 +65,7 @@ function teamSection({
     'Driver volumes': policy.driver_volumes?.flatMap(({ driver, names = [] }) =>
       names.map((name) => `${name} (${driver})`),
     ),
+    Storage: Object.entries(storage).map(([name, mb]) => `${name} (up to ${formatMegabytes(mb)})`),
     'Also allowed': [
       policy.without_image && 'no image',
       policy.setuid && 'setuid',

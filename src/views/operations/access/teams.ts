@@ -103,6 +103,10 @@ export async function storeTeam(
     session.warn(
       `the leading master does not know level deploy, and omits these ci rules of team ${team.name}. Upgrade the masters, then apply the file again`,
     );
+  if (Object.keys(team.storage ?? {}).length > Object.keys(teams[0]?.storage ?? {}).length)
+    session.warn(
+      `the leading master does not know the key storage, and omits it from team ${team.name}. Upgrade the masters, then apply the file again`,
+    );
   const newMembers = (dryRun ? [] : users).map(({ name }) => {
     const listedIt = (other: Team | undefined) => other !== undefined && rightsOfMember([other], name) !== undefined;
     return { name, leftTeams: teams.slice(1).filter((other) => listedIt(before.get(other.name))) };
@@ -152,7 +156,7 @@ export async function checkWorkloads(
 ): Promise<void> {
   const after = withTeams(before, teams);
   const keepsGrants = ({ name }: Team) =>
-    hasSame(before.get(name), after.get(name), (document) => ({ ...document, ci: 0, members: 0, quota: 0, share: 0 }));
+    hasSame(before.get(name), after.get(name), (document) => ({ ...document, ci: 0, members: 0, quota: 0, share: 0, storage: 0 }));
   if (teams.every(keepsGrants)) return;
   const users = listNewViolations(await readFrameworkUsers(session), before, after);
   if (users.length > 0)
