@@ -165,16 +165,18 @@ export interface EvacuationReport {
   readonly tasks: readonly EvacuatedTask[];
 }
 
-/** `id` is that of the app or job. It is undefined if the caller may not see it. */
+/** `id` is that of the app, job or shared volume. It is undefined if the caller may not see it. */
 export type EvacuatedTask = {
   readonly id?: string | undefined;
   /** Set if the drain leaves an app of several instances with fewer ready ones than an update would. */
   readonly shortfall?: { readonly ready: number; readonly wanted: number } | undefined;
+  /** Set for an instance that stops and moves with its network volumes, and for such a volume without an instance. */
+  readonly networkMove?: 'instance' | 'volume' | undefined;
 } & (
   | { readonly state: 'job' }
   /** The action `move` stops a member instead of replacing it, but no member of the agent while one has a `missingMember`. */
   | { readonly state: 'movable'; readonly isMember?: true | undefined; readonly missingMember?: string | undefined }
-  /** `cause` explains why no replacement is ready yet. */
+  /** `cause` explains why no replacement is ready yet, or what a `networkMove` is waiting for. */
   | { readonly state: 'moving'; readonly cause?: string | undefined }
   /** The instance has left service discovery. `killInMs` is negative once its KILL is due. */
   | { readonly state: 'stopping'; readonly killInMs: number }

@@ -4,13 +4,18 @@ import { sh } from '../../base/text/shell-word.js';
 import { type AgentFeature, describeFeatureRemedy } from '../../wire/agent-features.js';
 import { suggestFailureRemedy } from '../api/messages/failure-remedy.js';
 import { adviseOnLoss, firstLossOf } from '../api/messages/loss-messages.js';
+import {
+  explainNetworkWait,
+  hasOnlyNetworkVolumes,
+  localHoldOf,
+  volumeReferenceOf,
+} from '../api/messages/network-volume-messages.js';
 import { relevantRejections } from '../api/messages/offer-rejections.js';
 import type { AppReport } from '../api/reports.js';
 import { uuidOf } from '../records/instance-id.js';
 import type { Instance } from '../records/instances.js';
 import type { OfferRejectionReason } from '../records/queues.js';
 import {
-  dataHoldOf,
   type OrphanedCopy,
   type ReservationStatus,
   type ResizeObstacle,
@@ -234,8 +239,7 @@ function pathsOf({ formerVolumes, place, volumes = [] }: ReservationStatus) {
 /** Returns the commands that move a shared volume, or the volumes of an instance, to another agent. */
 export function listMoveCommands(reservation: ReservationStatus, host: string): readonly string[] {
   const { hasSeveral, paths } = pathsOf(reservation);
-  const name =
-    sharedVolumeIn(reservation) ?? `${reservation.appId.slice(1)}/${uuidOf(reservation.instanceId).slice(0, 8)}`;
+  const name = volumeReferenceOf(reservation);
   return (hasSeveral ? paths.map((path) => `${name}:${path}`) : [name]).map(
     (one, index, all) =>
       `${sh`mesoctl volume export ${one} | mesoctl volume import ${one} --agent ${host}`}${index > 0 && index === all.length - 1 ? ' --finish' : ''}`,
@@ -257,12 +261,14 @@ export function adviseOnOrphan({ host, isAbsent, name, paths }: OrphanedCopy): A
 
 /** Advises on a reservation whose instance cannot start. */
 export function adviseOnReservation(reservation: ReservationStatus, users?: VolumeUsers): Advice {
+  const ofNetwork = explainNetworkWait(reservation);
+  if (ofNetwork !== undefined) return ofNetwork.advice;
   const { appId, full, place, restoreHold } = reservation;
   const ready = sharedVolumeIn(reservation) ? 0 : (users?.ready ?? 0);
   const hasMembers = users?.services.some((spec) => 'hasMembers' in spec && spec.hasMembers);
   const ofMember = hasMembers && adviseOnLostMember(reservation, ready);
   if (ofMember) return ofMember;
-  const hold = dataHoldOf(reservation);
+  const hold = localHoldOf(reservation);
   const obstacle = hold === 'lost' ? 'absent' : reservation.obstacle;
   const name = appId.slice(1);
   const own = `${name}/${uuidOf(reservation.instanceId).slice(0, 8)}`;
@@ -338,7 +344,14 @@ export function adviseOnResize(reservation: ReservationStatus, mayAbort: boolean
   const { appId, obstacle, place, resize } = reservation;
   // Without its shared volumes, the instance could not start on the other agent.
   const isMovable = !users.services.some((spec) => 'sharedVolumes' in spec && spec.sharedVolumes?.length);
-  if (isMovable && obstacle === undefined && resize?.obstacle === undefined && (resize?.missing?.disk ?? 0) > 0)
+  const isLocal = !hasOnlyNetworkVolumes(reservation);
+  if (
+    isLocal &&
+    isMovable &&
+    obstacle === undefined &&
+    resize?.obstacle === undefined &&
+    (resize?.missing?.disk ?? 0) > 0
+  )
     return {
       text: `Free these resources on ${place.host}, ${mayAbort ? 'request less, or abort the deployment' : 'or request less'}. Otherwise stop the app, and move the data to an agent that has them.`,
       commands: [
@@ -352,12 +365,14 @@ export function adviseOnResize(reservation: ReservationStatus, mayAbort: boolean
   return { text: resizeStep(reservation), commands: [sh`mesoctl agent show ${place.host}`, ...abort] };
 }
 
-function resizeStep({ obstacle, place, resize = {} }: ReservationStatus): string {
-  if (obstacle !== undefined) return `Return ${place.host} to service, or move the data ${MOVE_DATA}.`;
+function resizeStep(reservation: ReservationStatus): string {
+  const { obstacle, place, resize = {} } = reservation;
+  const follows = hasOnlyNetworkVolumes(reservation) ? 'add an agent to which its volumes can move' : undefined;
+  if (obstacle !== undefined) return `Return ${place.host} to service, or ${follows ?? `move the data ${MOVE_DATA}`}.`;
   if (resize.obstacle !== undefined) return RESIZE_STEPS[resize.obstacle.kind];
   if (resize.failure !== undefined && resize.missing === undefined) return 'Fix the cause. The resize is retried.';
   if (resize.needed === undefined) return 'Wait.';
-  return `Free these resources on ${place.host}, request less, or move the data to another agent ${MOVE_DATA}.`;
+  return `Free these resources on ${place.host}, request less, or ${follows ?? `move the data to another agent ${MOVE_DATA}`}.`;
 }
 
 /**

@@ -6,6 +6,7 @@ import { describeNewestCopy } from '../api/messages/copy-messages.js';
 import { adviseOnAwaitedWriter } from '../api/messages/driver-writers.js';
 import { describeFailedCheck, findFailedCheck } from '../api/messages/failed-check.js';
 import { describeIngressHold } from '../api/messages/ingress-loss.js';
+import { explainMove, explainNetworkWait } from '../api/messages/network-volume-messages.js';
 import { describeOfferRejections, formatFullAgents } from '../api/messages/offer-rejections.js';
 import { adviseOnQuota } from '../api/messages/queue-messages.js';
 import { describeResize, describeRestartBlocker, describeVolumeWait } from '../api/messages/reservation-messages.js';
@@ -17,7 +18,7 @@ import { GRACE_MS } from '../records/grace-periods.js';
 import { uuidOf } from '../records/instance-id.js';
 import { effectiveHealthChecks, type Instance, isCompleted, isQueued, taskIdOf } from '../records/instances.js';
 import type { ReleaseStep } from '../records/projects.js';
-import type { OrphanedCopy, SharedVolumeStatus } from '../records/reservations.js';
+import type { OrphanedCopy, RestartBlocker, SharedVolumeStatus } from '../records/reservations.js';
 import type { LostIngress } from '../records/routes.js';
 import type { AwaitedWriter } from '../records/unreachable-writers.js';
 import type { Advice, VerdictCode } from '../records/verdict.js';
@@ -37,7 +38,7 @@ import {
   type VolumeUsers,
 } from './app-advice.js';
 import { currentStreakOf } from './failure-streak.js';
-import { findMountObstacle } from './shared-volume-obstacle.js';
+import { findMountObstacle, selectObstacle } from './shared-volume-obstacle.js';
 
 type InstanceFacts = Instance & { readonly isAgentAway?: true | undefined };
 
@@ -222,10 +223,13 @@ function findVolumeObstacle(app: AppFacts): Obstacle | undefined {
   const idle = new Set(reservations.length === 0 ? [] : listIdleInstances(app).map(({ id }) => id));
   // After a snapshot restore, an orphan most likely succeeds the instance whose own copy is the oldest.
   const rank = (one: (typeof reservations)[number]) => (one.restoreHold && lastWriteOf(one)) ?? 0;
-  for (const reservation of reservations.filter((one) => idle.has(one.instanceId)).sort((a, b) => rank(a) - rank(b))) {
+  const awaited = reservations.filter((one) => idle.has(one.instanceId)).sort((a, b) => rank(a) - rank(b));
+  const ofNetwork = awaited.map(explainNetworkWait);
+  for (const reservation of awaited.filter((_, at) => ofNetwork[at] === undefined)) {
     const cause = describeVolumeWait(reservation);
     if (cause !== undefined) return { code, cause, advice: adviseOnReservation(reservation, volumeUsersOf(app)) };
   }
+  if (ofNetwork.some(Boolean)) return selectObstacle(ofNetwork);
   if (wait && orphanedCopy)
     return {
       code,
@@ -244,6 +248,10 @@ function findVolumeObstacle(app: AppFacts): Obstacle | undefined {
       },
     };
   const isAwaited = wait === undefined ? rollout?.state === 'rolling' : wait.delayLeftMs === 0;
+  // A resize can still succeed in place, so local data that prevents a move is not the cause of the wait.
+  const leaving = isAwaited ? reservations.filter(({ moveObstacle }) => moveObstacle?.kind !== 'local-data') : [];
+  const ofMove = selectObstacle(leaving.map(explainMove));
+  if (ofMove !== undefined) return ofMove;
   const resized = isAwaited ? reservations.find(({ resize }) => resize !== undefined) : undefined;
   const mayAbort = rollout?.state === 'rolling' && rollout.from !== undefined && rollout.from !== rollout.to;
   return (
@@ -297,8 +305,13 @@ function findAgentObstacle(app: AppFacts): Obstacle | undefined {
   return {
     code: isResidentApp(spec) ? 'volume-unavailable' : 'unplaced',
     cause: `an instance keeps running its old definition, because ${describeRestartBlocker(heldInstance)}`,
-    advice: adviseOnBlocker(heldInstance),
+    advice: adviseOnHeldInstance(app, heldInstance),
   };
+}
+
+function adviseOnHeldInstance({ reservations = [], sharedVolumes = [] }: AppFacts, held: RestartBlocker): Advice {
+  const copy = sharedVolumes[0]?.current ?? reservations.find(({ instanceId }) => instanceId === held.instanceId);
+  return (copy && explainNetworkWait(copy)?.advice) ?? adviseOnBlocker(held);
 }
 
 function findQueueObstacle(app: AppFacts, now: number): Obstacle | undefined {
@@ -344,7 +357,7 @@ function findQueueObstacle(app: AppFacts, now: number): Obstacle | undefined {
   if (own === undefined) return withUniqueRule(app, cause, adviseOnPlacement(app));
   return {
     code: 'volume-unavailable',
-    cause: `its volumes are on ${own.place.host}, which has not offered them yet`,
+    cause: `its volumes are ${own.networkVolumes ? 'mounted ' : ''}on ${own.place.host}, which has not offered them yet`,
     advice: adviseOnReservation(own, volumeUsersOf(app)),
   };
 }
@@ -389,7 +402,8 @@ function hasFailedBeforePeers({ health }: InstanceFacts, members: readonly Insta
  * Finds an instance that fails a check or is being killed. The code is `unhealthy` only for a failed check of a task
  * that has been ready, while no change is in progress and no other member is starting. Otherwise it is `starting`.
  */
-function findCheckObstacle({ heldInstance, instances, isUnproven, rollout, spec }: AppFacts): Obstacle | undefined {
+function findCheckObstacle(app: AppFacts): Obstacle | undefined {
+  const { heldInstance, instances, isUnproven, rollout, spec } = app;
   const isChanging = isUnproven || rollout?.state === 'rolling' || rollout?.state === 'returning';
   for (const instance of instances) {
     const { id, isReady, phase, place, task } = instance;
@@ -417,7 +431,7 @@ function findCheckObstacle({ heldInstance, instances, isUnproven, rollout, spec 
       code,
       cause: `${describeFailedCheck(failed)}${held ? `. It is not killed, because ${describeRestartBlocker(held)}` : ''}`,
       taskId: taskIdOf(instance),
-      advice: held ? adviseOnBlocker(held) : advice,
+      advice: held ? adviseOnHeldInstance(app, held) : advice,
     };
   }
   return undefined;

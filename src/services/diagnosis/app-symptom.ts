@@ -2,6 +2,7 @@
 
 import { sh } from '../../base/text/shell-word.js';
 import type { Symptom } from '../../wire/gen/mesoctl-problems.js';
+import { explainNetworkWait } from '../api/messages/network-volume-messages.js';
 import { toSymptom } from '../api/messages/symptom.js';
 import { isRolloutActive } from '../records/apps.js';
 import { GRACE_MS } from '../records/grace-periods.js';
@@ -164,6 +165,9 @@ function adviseOnApp(app: AppAssessment, problem: ServiceProblem): Symptom['advi
   });
   const [blocked] = listBlockedVolumes(app);
   const ofVolume = obstacle?.code === 'volume-unavailable' ? obstacle.advice : undefined;
+  const ofNetwork = listAwaitedVolumes(app).some(explainNetworkWait);
+  // The commands have conditions, so they are left to `why` and to the volume's own problem.
+  if (ofNetwork) return advise({ text: obstacle?.advice?.text ?? verdict.advice });
   // An agent that has left the cluster may never return, so the text must name the other ways out.
   if (blocked !== undefined && (blocked.obstacle !== 'absent' || !ofVolume)) return advise(adviseOnBlocker(blocked));
   if (obstacle?.code === 'volume-unavailable') return advise({ text: ofVolume?.text });

@@ -2,12 +2,13 @@
 
 import { formatCountWithNoun } from '../../base/text/format.js';
 import { sh } from '../../base/text/shell-word.js';
-import { dataHoldOf, type ReservationStatus } from '../records/reservations.js';
+import { localHoldOf } from '../api/messages/network-volume-messages.js';
+import type { ReservationStatus } from '../records/reservations.js';
 import type { Advice } from '../records/verdict.js';
 import { memberNameOf } from '../spec/members.js';
 
 /** The holds that waiting does not end, unless the right disk returns. */
-const LOST_DATA: readonly ReturnType<typeof dataHoldOf>[] = ['lost', 'missing', 'outdated', 'older', 'emptied'];
+const LOST_DATA: readonly ReturnType<typeof localHoldOf>[] = ['lost', 'missing', 'outdated', 'older', 'emptied'];
 
 function describeReady(ready: number, noun: string): string {
   return `${formatCountWithNoun(ready, `other ${noun}`)} ${ready === 1 ? 'is' : 'are'} ready`;
@@ -21,7 +22,7 @@ export function adviseOnLostMember(reservation: ReservationStatus, ready: number
   const { appId, memberIndex, obstacle, place } = reservation;
   const isOffline = obstacle === 'away' || obstacle === 'absent';
   if (memberIndex === undefined || ready === 0) return undefined;
-  if (!isOffline && !LOST_DATA.includes(dataHoldOf(reservation))) return undefined;
+  if (!isOffline && !LOST_DATA.includes(localHoldOf(reservation))) return undefined;
   const member = memberNameOf({ id: appId }, memberIndex);
   const remove = sh`mesoctl volume delete ${`${appId.slice(1)}/${memberIndex}`}`;
   const isAway = obstacle === 'away';

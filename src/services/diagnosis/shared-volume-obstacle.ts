@@ -6,10 +6,16 @@
 import { formatMegabytes } from '../../base/text/format.js';
 import { sh } from '../../base/text/shell-word.js';
 import { describeNewestCopy } from '../api/messages/copy-messages.js';
+import {
+  explainNetworkFailure,
+  explainNetworkWait,
+  hasOnlyNetworkVolumes,
+} from '../api/messages/network-volume-messages.js';
 import { describeVolumeWait } from '../api/messages/reservation-messages.js';
 import { uuidOf } from '../records/instance-id.js';
 import type { ReleasePlan } from '../records/projects.js';
 import type { ReservationStatus, SharedVolumeStatus } from '../records/reservations.js';
+import type { VerdictCode } from '../records/verdict.js';
 import { splitSharedVolume } from '../spec/shared-volumes.js';
 import {
   adviseOnBlocker,
@@ -21,6 +27,11 @@ import {
 import { adviseOnCopies, hasCompetingCopy } from './copy-advice.js';
 
 const code = 'volume-unavailable';
+
+/** Returns the first obstacle that is not normal progress, or else the first. One volume may be waiting for another. */
+export function selectObstacle<One extends { readonly code: VerdictCode }>(all: readonly (One | undefined)[]) {
+  return all.find((one) => one !== undefined && one.code !== 'starting') ?? all.find(Boolean);
+}
 
 /**
  * Returns why a release cannot yet create or grow volumes that must be on one agent, or undefined. `sizes` are in MB,
@@ -34,9 +45,9 @@ export function findReleaseVolumeObstacle(
 ) {
   const users = { backup: plan.spec.backup, services: Object.values(plan.spec.services).map(({ spec }) => spec) };
   const existing = volumes.flatMap(({ current }) => (current?.state === 'created' ? current : []));
-  for (const one of volumes) {
+  const obstacles = volumes.map((one) => {
     const obstacle = findCreationObstacle(one, sizes.get(one.volume), users);
-    if (obstacle === undefined) continue;
+    if (obstacle === undefined) return undefined;
     const isTooLarge = one.shortage !== undefined && one.otherCopy === undefined && one.current?.state !== 'creating';
     const [first] = existing;
     const mayMove = isTooLarge && first !== undefined && existing.every((copy) => copy.obstacle === undefined);
@@ -44,10 +55,12 @@ export function findReleaseVolumeObstacle(
     const copies = [...existing, ...own.filter(({ isKept }) => !isKept)];
     return (
       findLostVolume(volumes, own, users) ??
-      (mayMove ? { ...obstacle, advice: adviseOnMove(plan, first.place.host, copies) } : obstacle)
+      (mayMove && !copies.every(hasOnlyNetworkVolumes)
+        ? { ...obstacle, advice: adviseOnMove(plan, first.place.host, copies) }
+        : obstacle)
     );
-  }
-  return undefined;
+  });
+  return selectObstacle(obstacles);
 }
 
 function adviseOnMove({ action, isStopped, spec }: ReleasePlan, host: string, copies: readonly ReservationStatus[]) {
@@ -97,6 +110,10 @@ export function findCreationObstacle(
   const isNew = current === undefined || current.state === 'creating';
   if (!isNew && ((current.size ?? 0) >= size || current.obstacle !== undefined)) return undefined;
   const goal = `volume ${volume} ${isNew ? 'is being created' : `is being enlarged to ${formatMegabytes(size)}`}`;
+  if (current?.networkVolumes !== undefined) {
+    const progress = { code: 'starting', cause: goal, advice: { text: 'Wait.' } } as const;
+    return explainNetworkWait(current) ?? explainNetworkFailure(current, current.networkVolumes[0]) ?? progress;
+  }
   if (current?.state === 'creating') return { code, cause: `${goal} on ${current.place.host}` } as const;
   const text = isNew
     ? 'A volume needs one agent of 0.3.0 or later with enough resources for it and for all instances that mount it. Upgrade an agent, free resources, or request less.'
@@ -116,7 +133,10 @@ export function findMountObstacle(
 ) {
   const obstacle =
     findLostVolume(volumes, own, users) ??
-    volumes.map((one) => findCreationObstacle(one, 0, users) ?? findAccessObstacle(one, volumes, users)).find(Boolean);
+    selectObstacle([
+      ...volumes.map((one) => findCreationObstacle(one, 0, users) ?? findAccessObstacle(one, volumes, users)),
+      ...own.map(explainNetworkWait),
+    ]);
   const [first, ...others] = [...volumes.flatMap(({ current }) => current ?? []), ...own];
   const other = others.find(({ place }) => place.agentId !== first?.place.agentId);
   if (obstacle !== undefined || first === undefined || other === undefined) return obstacle;
@@ -127,15 +147,15 @@ export function findMountObstacle(
   return { code, cause, advice: { text: 'Move all of its volumes to one agent.', commands } } as const;
 }
 
-/** Explains the first volume whose agent has left the cluster. It also keeps the others from being created elsewhere. */
+/** Explains the first local volume whose agent has left the cluster. It also keeps the others from being created elsewhere. */
 function findLostVolume(
   volumes: readonly SharedVolumeStatus[],
   own: readonly ReservationStatus[],
   users?: VolumeUsers,
 ) {
-  const shared = volumes.find(({ current }) => current?.obstacle === 'absent');
+  const shared = volumes.find(({ current }) => current?.obstacle === 'absent' && !explainNetworkWait(current));
   if (shared !== undefined) return findAccessObstacle(shared, volumes, users);
-  const lost = own.find(({ state }) => state === 'lost');
+  const lost = own.find((one) => one.state === 'lost' && !explainNetworkWait(one));
   return lost && ({ code, cause: describeVolumeWait(lost) ?? '', advice: adviseOnReservation(lost, users) } as const);
 }
 
@@ -145,6 +165,8 @@ function findAccessObstacle(
   users?: VolumeUsers,
 ) {
   if (current === undefined) return undefined;
+  const ofNetwork = explainNetworkWait(current);
+  if (ofNetwork !== undefined) return ofNetwork;
   const { full, isMissing, obstacle = current.state === 'lost' ? 'absent' : undefined, place, restoreHold } = current;
   const cause = describeVolumeWait(current);
   if (cause === undefined) return undefined;

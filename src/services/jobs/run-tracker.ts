@@ -16,6 +16,7 @@ import { parseRefusedVolumes } from '../core/model/refused-volumes.js';
 import { secretsNamedBy } from '../core/model/secret-catalog.js';
 import type { JobSchedulerContext } from '../core/protocol/job-hooks.js';
 import type { TaskToReconcile } from '../core/protocol/protocol.js';
+import { isBackupJob } from '../core/state/backup-jobs.js';
 import { hasCountedConstraints } from '../placement/counted-constraints.js';
 import type { PlacementDemand } from '../placement/placement.js';
 import type { InstancePlacement } from '../records/instances.js';
@@ -23,6 +24,7 @@ import { hasWaitingTask, isRunBlocked, isRunFinished, isStopping, leaseSecondsOf
 import type { RunHold } from '../records/queues.js';
 import { splitMemberId, unitIdFromTaskId } from '../records/run-id.js';
 import { memberIndexesOf } from '../spec/array-indexes.js';
+import { isDeepEqual } from '../spec/configuration.js';
 import { UNLIMITED_WAIT_SECONDS } from '../spec/job-spec.js';
 import type { JobTable } from './job-table.js';
 import { Leases } from './leases.js';
@@ -172,8 +174,16 @@ export class RunTracker {
       else this.put(run, host);
   }
 
+  /** Re-evaluates the runs that need volumes. A waiting backup follows its job to the agent that has the volumes now. */
   volumesChanged(host: JobSchedulerContext): void {
-    for (const run of [...this.#table.live()]) if (run.spec.run.sharedVolumes) this.#updateQueue(run, host);
+    for (const run of [...this.#table.live()]) {
+      const { jobId, spec } = run;
+      const isWaitingBackup = run.state === 'waiting' && isBackupJob(spec);
+      const { constraints } = ((isWaitingBackup && this.#table.jobs.get(jobId)) || run).spec.run;
+      if (!isDeepEqual(constraints, spec.run.constraints))
+        this.put({ ...run, spec: { ...spec, run: { ...spec.run, constraints } } }, host);
+      else if (spec.run.sharedVolumes || isWaitingBackup) this.#updateQueue(run, host);
+    }
   }
 
   /** Re-evaluates the waiting runs. A run that has got its secrets now stops the runs that it replaces. */
@@ -463,7 +473,7 @@ export class RunTracker {
       host.watchSecrets();
       return { type: 'secret', message: describeUnavailableSecret(secret) };
     }
-    const obstacle = spec.run.sharedVolumes && host.findVolumeObstacle(spec.run);
+    const obstacle = spec.run.sharedVolumes || isBackupJob(spec) ? host.findVolumeObstacle(spec.run) : undefined;
     if (obstacle !== undefined) return { type: 'volume', message: obstacle };
     if (isReplacing === true && this.#table.liveOf(jobId).size > 1) return { type: 'replacing' };
     return backoffLeftMs(run, host.now.unixMs) > 0 ? { type: 'backoff', until: notBefore } : undefined;

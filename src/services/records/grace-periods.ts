@@ -14,6 +14,8 @@ export const GRACE_MS = {
   handover: 15_000,
   /** How long an ingress may take to restart, or to find a new scheduler. */
   lostIngress: 20_000,
+  /** How long an operation on a volume with a class may keep failing, as during a restart of its plugin. */
+  volumeFailure: 60_000,
   /** How long a task failure is reported. */
   recentFailure: 60_000,
   /** How long a failed run or a rollback is a problem if no later event will clear it. */

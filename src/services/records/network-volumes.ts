@@ -99,6 +99,8 @@ export interface MoveObstacle {
   readonly topology?: string | undefined;
   /** For `no-room`: an agent and what it lacks, as a clause such as "node-2 lacks 2 CPUs". */
   readonly shortage?: string | undefined;
+  /** For `local-data`: a volume or host path that cannot move, such as "shop:uploads". */
+  readonly localData?: string | undefined;
 }
 
 interface NetworkFacts {

@@ -24,6 +24,8 @@ export const SEVERITIES = {
   down: 'bad',
   /** A volume has returned to an older disk, or a protected one was emptied. */
   'data-lost': 'bad',
+  /** An agent that is unreachable or gone may still have a volume with a class mounted, so no other agent gets it. */
+  'volume-stranded': 'bad',
   /** Two tasks of an app with one instance can write to its driver volume at the same time. */
   'second-writer': 'bad',
   /** A route has lost its last ingress. */
@@ -53,6 +55,10 @@ export const SEVERITIES = {
   'requests-degraded': 'waiting',
   /** New tasks cannot launch, because a secret is missing, forbidden or lost. */
   'secret-unavailable': 'waiting',
+  /** An operation on a volume with a class has failed for `GRACE_MS.volumeFailure`, or a mount has found the wrong data. */
+  'volume-failing': 'waiting',
+  /** Connected agents report the same CSI node ID for one plugin, and get none of its volumes. */
+  'duplicate-node-id': 'waiting',
   /** A stopped app has a volume that is lost, or that awaits a restore. */
   'volume-unavailable': 'waiting',
   /** One of a route's ingresses is disconnected, and may still be serving an outdated route table. */

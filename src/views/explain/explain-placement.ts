@@ -7,14 +7,17 @@ import { MesoError } from '../../base/error.js';
 import { relevantRejections } from '../../services/api/messages/offer-rejections.js';
 import { adviseOnQuota, shortRunName } from '../../services/api/messages/queue-messages.js';
 import type { AppReport } from '../../services/api/reports.js';
+import { findNetworkHold } from '../../services/records/network-volumes.js';
 import type { OfferRejectionReason } from '../../services/records/queues.js';
 import type { ReservationStatus } from '../../services/records/reservations.js';
 import type { VerdictCode } from '../../services/records/verdict.js';
 import type { AppSpec } from '../../services/spec/app-spec.js';
 import { persistentVolumesOf } from '../../services/spec/app-traits.js';
+import { volumeClassOf } from '../../services/spec/network-volumes.js';
 import { priorityOf } from '../../services/spec/priority.js';
 import type { Call_Why } from '../../wire/gen/mesoctl-api.js';
 import type { ClaimStatus } from '../../wire/gen/mesoctl-claims.js';
+import { NETWORK_VOLUME_DISK_MB } from '../../wire/network-volumes.js';
 import type { WhyExplanation } from '../fields/health/problems.js';
 import { advertisedHostOf } from '../fields/services/app-name.js';
 import { type ExplainClient, toEvidence } from './explanation.js';
@@ -22,7 +25,7 @@ import { buildPlacementQuery } from './placement-query.js';
 
 type Client = Pick<ExplainClient, 'callExtension' | 'why'>;
 type Workload = Pick<AppSpec, 'constraints' | 'container' | 'cpus' | 'disk' | 'gpus' | 'mem' | 'role'> &
-  Partial<Pick<AppSpec, 'portDefinitions'>>;
+  Partial<Pick<AppSpec, 'portDefinitions' | 'volumeClasses'>>;
 
 const DENIED =
   'The master withholds its figures from this account. From 0.3.0, it explains the roles that an account may view.';
@@ -58,6 +61,8 @@ export async function explainAppPlacement(
   const resized = reservations.find(({ resize }) => resize !== undefined);
   if (resized !== undefined) return explainResizeQuota(client, resized, signal);
   if (wait?.delayLeftMs !== 0 || spec.allAgents === true || !PLACING.has(verdict.code)) return undefined;
+  // An instance that waits for its volumes has its agent already. The report does not have the state of shared volumes.
+  if (verdict.code === 'starting' && (spec.sharedVolumes || reservations.some(findNetworkHold))) return undefined;
   const [figures, response] = await Promise.all([
     explainPlacement(client, spec, signal),
     // Ignore errors, because a master of 0.1.0 or 0.2.0 may reject LIST_CLAIMS.
@@ -81,7 +86,11 @@ export async function explainPlacement(client: Client, spec: Workload, signal: A
   const where = constraints.flatMap(([field, operator, value]) =>
     value && SIGNS[operator] ? [`${field.replace(/^@/, '')}${SIGNS[operator]}${value}`] : [],
   );
-  const volumes = persistentVolumesOf(spec).reduce((sum, { persistent }) => sum + persistent.size, 0);
+  const volumes = persistentVolumesOf(spec).reduce(
+    (sum, { containerPath, persistent }) =>
+      sum + (volumeClassOf(spec, containerPath) ? NETWORK_VOLUME_DISK_MB : persistent.size),
+    0,
+  );
   const query = buildPlacementQuery({ ...spec, disk: disk + volumes, ports: ports.length }, role, where);
   const figures = await askMaster(client, query, signal);
   // If an agent is free, the master's advice is meant for framework authors, so it is replaced.

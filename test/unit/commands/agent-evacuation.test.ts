@@ -53,7 +53,7 @@ function setUp(...reports: Report[]) {
       { client: cluster, console, timeoutMs: 60_000, nowMs: () => now },
     );
   };
-  return { cluster, console, run, calls: () => log.join(' ') };
+  return { agent, cluster, console, run, calls: () => log.join(' ') };
 }
 
 it('drains once the instances have exited and the runs have finished, across a failover', async () => {
@@ -89,6 +89,31 @@ it('prints the plan and changes nothing in a dry run, or if the master would ref
   cluster.validateCall = () => Promise.reject(new MesoError('BAD_INPUT', 'in the maintenance schedule'));
   await expect(run()).rejects.toMatchObject({ code: 'REFUSED' });
   expect(calls()).toBe('. .');
+});
+
+const WITH_VOLUMES = { id: '/db', state: 'movable', networkMove: 'instance' } as const;
+const VOLUME = { id: '/shop:data', state: 'movable', networkMove: 'volume' } as const;
+
+it('plans the move of instances with their network volumes', async () => {
+  const { console, run } = setUp([WITH_VOLUMES, VOLUME]);
+  await run({ dryRun: true });
+  expect(console.stderr.split('\n')).toEqual([
+    'The drain waits up to 10m for 1 instance to move and 1 volume to move.',
+    'db moves with its volumes, with a short outage',
+    'shop:data is on network storage, and moves to another agent',
+    '',
+  ]);
+});
+
+it.each([
+  [['csi/csi.test'], '. DEACTIVATE_AGENT move . . . DRAIN_AGENT'],
+  [[], 'DRAIN_AGENT'],
+])('waits for the volume of a stopped service if an idle agent has the features %j', async (features, expected) => {
+  const { agent, calls, console, run } = setUp([VOLUME], [{ ...VOLUME, state: 'moving', cause: 'no room' }], []);
+  Object.assign(agent, { features, usage: { ...agent.usage, tasks: 0 } });
+  expect(await run()).toBe(0);
+  expect(calls()).toBe(expected);
+  expect(console.stderr.includes('shop:data has not moved yet: no room')).toBe(features.length > 0);
 });
 
 const MEMBER = { id: '/shop/db', state: 'movable', isMember: true } as const;

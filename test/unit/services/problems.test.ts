@@ -79,6 +79,7 @@ function viewOf({
     projects: new Map(),
     backupRefusals: new Map(),
     backupGaps: new Map(),
+    networkReservations: () => [],
     hostPathHomesOf: () => undefined,
     orphanedCopyOf: () => undefined,
     secrets: new SecretCatalog(),

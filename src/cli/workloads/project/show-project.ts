@@ -37,6 +37,8 @@ const ROW_PARTS = {
 const DATA_PROBLEMS: readonly ServiceProblem['code'][] = [
   'second-writer',
   'data-lost',
+  'volume-stranded',
+  'volume-failing',
   'volume-abandoned',
   'data-left-behind',
   'volume-unavailable',

@@ -1,33 +1,20 @@
 /** Describes why a reservation cannot be used or resized. The problem list and `why app` share these texts. Pure. */
+
 import { formatCountWithNoun, formatMegabytes } from '../../../base/text/format.js';
 import { sh } from '../../../base/text/shell-word.js';
 import { lastWriteOf } from '../../records/copies.js';
 import { uuidOf } from '../../records/instance-id.js';
 import {
-  dataHoldOf,
   type ReservationStatus,
   type ResizeStatus,
   type ResourceShortage,
   type RestartBlocker,
   sharedVolumeIn,
 } from '../../records/reservations.js';
+import { describeAgentObstacle } from './agent-obstacles.js';
 import { describeCopy, describeLastWrite } from './copy-messages.js';
 import { describeLoss, firstLossOf } from './loss-messages.js';
-
-const AGENT_OBSTACLES: Readonly<Record<RestartBlocker['obstacle'], string>> = {
-  absent: 'is not in the cluster',
-  away: 'is unreachable',
-  draining: 'is drained or deactivated',
-  maintenance: 'is in maintenance, or about to be',
-  unsupported: 'lacks a feature that the definition needs',
-};
-
-/**
- * Returns a phrase to follow an agent's name, such as `is unreachable`. `full` is its exhausted host resource, if any.
- */
-export function describeAgentObstacle(obstacle: RestartBlocker['obstacle'], full: string | undefined): string {
-  return obstacle === 'draining' && full !== undefined ? `is full (${full})` : AGENT_OBSTACLES[obstacle];
-}
+import { explainNetworkWait, localHoldOf } from './network-volume-messages.js';
 
 /** Returns a clause that says why a task is not replaced. */
 export function describeRestartBlocker({ full, host, obstacle }: RestartBlocker): string {
@@ -36,8 +23,10 @@ export function describeRestartBlocker({ full, host, obstacle }: RestartBlocker)
 
 /** Returns a clause that explains why the reservation's data or agent lets no task start. Undefined if neither does. */
 export function describeVolumeWait(reservation: ReservationStatus): string | undefined {
+  const ofNetwork = explainNetworkWait(reservation);
+  if (ofNetwork !== undefined) return ofNetwork.cause;
   const { full, place } = reservation;
-  const hold = dataHoldOf(reservation);
+  const hold = localHoldOf(reservation);
   const shared = sharedVolumeIn(reservation);
   if (reservation.hasVanished)
     return `${place.host} no longer has ${shared ? `its volume ${shared}` : 'its volumes'}, as after a return to an older disk`;

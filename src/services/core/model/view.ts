@@ -127,6 +127,8 @@ export interface ServicesView {
   reservationsOf(appId: string): readonly ReservationStatus[];
   /** Returns the reservations of all apps, including the released ones of deleted apps. */
   allReservations(): readonly ReservationStatus[];
+  /** Returns those of `allReservations` that have a volume with a class. */
+  networkReservations(): readonly ReservationStatus[];
   sharedVolumeOf(volume: string): SharedVolumeStatus;
   /** Returns an orphan that may have the data of an instance that a project's service lacks. It then gets no empty volumes. */
   orphanedCopyOf(spec: App['spec']): OrphanedCopy | undefined;

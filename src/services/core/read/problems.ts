@@ -9,6 +9,7 @@ import { sh } from '../../../base/text/shell-word.js';
 import { truncateMiddle } from '../../../base/text/truncate.js';
 import { describeLastWrite } from '../../api/messages/copy-messages.js';
 import { explainVacancy } from '../../api/messages/leader-messages.js';
+import { explainNetworkWait } from '../../api/messages/network-volume-messages.js';
 import { canNeverStart, describeWaitReason } from '../../api/messages/queue-messages.js';
 import { describeVolumeWait } from '../../api/messages/reservation-messages.js';
 import { describeSecretUpdate, describeUnavailableSecret } from '../../api/messages/secret-messages.js';
@@ -43,6 +44,7 @@ import { findAppLossProblem } from './data-losses.js';
 import { summarizeInstances } from './instance-summary.js';
 import { findRequestProblem } from './request-problem.js';
 import { appSecretStatuses, findSecretAwaitedByRuns } from './secret-reports.js';
+import { findAppNetworkProblem } from './storage-problems.js';
 
 export interface AppStatus {
   readonly verdict: Verdict;
@@ -54,7 +56,7 @@ export interface AppStatus {
   readonly outdated: number;
   /** The most urgent problem. Undefined if the app needs no attention. */
   readonly problem: ServiceProblem | undefined;
-  /** The most urgent problem other than a second writer, failing requests or a lost ingress. */
+  /** The most urgent problem other than a second writer, failing requests, a lost ingress or one of network storage. */
   readonly ownProblem: ServiceProblem | undefined;
 }
 
@@ -71,6 +73,7 @@ export function appStatusOf(view: ServicesView, app: App, now: number): AppStatu
   const ownProblem = findMostUrgent([findAppProblem(view, app, now, assessed), findAppLossProblem(view, app)]);
   const problem = findMostUrgent([
     ownProblem,
+    findAppNetworkProblem(view, app, now),
     findSecondWriterProblem(view, app),
     findRequestProblem(view, app, now),
     findIngressProblem(view, app, now),
@@ -244,6 +247,7 @@ function diagnoseHeldData(view: ServicesView, app: App): Diagnosis | undefined {
   const copy = [...sharedVolumesOf(app.spec).flatMap((name) => view.sharedVolumeOf(name).current ?? []), ...own].find(
     (one) =>
       hasCurrentData(one) &&
+      explainNetworkWait(one) === undefined &&
       ((dataHoldOf(one) && one.losses === undefined) || one.obstacle === 'absent') &&
       !findSurplusCopies(view, app.spec.id).has(one.instanceId),
   );

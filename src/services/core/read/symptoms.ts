@@ -1,5 +1,6 @@
 /** Converts the scheduler's problems into the symptoms that it reports to the leading master. Pure; times are Unix ms. */
 
+import { groupBy } from '../../../base/group-by.js';
 import { sh } from '../../../base/text/shell-word.js';
 import type { Symptom } from '../../../wire/gen/mesoctl-problems.js';
 import { canNeverStart } from '../../api/messages/queue-messages.js';
@@ -25,6 +26,7 @@ import { isAppSteady } from './instance-summary.js';
 import { toLeftBehindProblem } from './left-behind-problem.js';
 import { findAppProblem, findJobProblem, findProjectProblem, toAgentProblem, toOrphanProblem } from './problems.js';
 import { findRequestProblem } from './request-problem.js';
+import { listDuplicateNodeProblems, listNetworkVolumeProblems } from './storage-problems.js';
 
 /**
  * Yields the symptoms of apps, jobs, orphaned reservations, projects and failing agents. Yields undefined for a
@@ -47,6 +49,12 @@ export function* generateSymptoms(view: ServicesView, jobs: JobsView, now: numbe
     const spec = view.apps.get(copy.appId)?.spec;
     yield { ...toSymptom(problem), id: `lost-data${problem.id}`, role: copy.role, user: spec && hostUserOf(spec) };
   }
+  for (const { copy, problem } of listNetworkVolumeProblems(view, now)) {
+    const spec = view.apps.get(copy.appId)?.spec;
+    yield { ...toSymptom(problem), id: `storage${problem.id}`, role: copy.role, user: spec && hostUserOf(spec) };
+  }
+  for (const [id, [first]] of groupBy(listDuplicateNodeProblems(view, now), ({ agentId }) => `node-id/${agentId}`))
+    yield { ...toSymptom(first), id };
   for (const one of view.leftBehindVolumes()) yield { ...toSymptom(toLeftBehindProblem(one)), role: one.copy.role };
   for (const project of listProjects(view, jobs)) yield findProjectSymptom(project, now);
   for (const agent of view.failingAgents()) {

@@ -537,7 +537,8 @@ function putAndStop(context: ServicesContext, reservation: Reservation): void {
 function backupInputsOf(reservation: Reservation): readonly unknown[] {
   const { appId, isKept, isSpare, lineage, place, role, state, unrestoredVolumes } = reservation;
   const content = [lineage, dataVersionOf(reservation).id, hasCurrentData(reservation), unrestoredVolumes];
-  return [appId, role, state, isKept, isSpare, content, place.agentId, place.volumes, lossesOf(reservation)];
+  const location = [place.agentId, place.volumes, reservation.networkVolumes, reservation.move];
+  return [appId, role, state, isKept, isSpare, content, location, lossesOf(reservation)];
 }
 
 function touch({ state, changed }: ServicesContext, { appId, memberIndex }: Reservation): void {

@@ -16,9 +16,11 @@ import {
   type BackupVolume,
 } from '../../../wire/backup-task.js';
 import { parseMaxPause } from '../../../wire/volume-transfer.js';
+import { describeVolumeWait } from '../../api/messages/reservation-messages.js';
 import { AGENT_ID_FIELD } from '../../placement/field-value.js';
 import { uuidOf } from '../../records/instance-id.js';
 import { isRunFinished, oneOffProjectOf } from '../../records/jobs.js';
+import { findNetworkHold } from '../../records/network-volumes.js';
 import { dataVersionOf, type Reservation, type ReservationStatus, sharedVolumeIn } from '../../records/reservations.js';
 import { jobIdOfName } from '../../spec/app-id.js';
 import type { AppSpec } from '../../spec/app-spec.js';
@@ -79,8 +81,17 @@ export function* listBackupPlans({ jobs }: JobsView): Iterable<readonly [jobId: 
   for (const [id, { spec }] of jobs) if (isBackupJob(spec)) yield [id, backupPlanOf(spec)];
 }
 
-export function backupPlanOf({ run }: JobSpec): BackupPlan {
+export function backupPlanOf({ run }: Pick<JobSpec, 'run'>): BackupPlan {
   return JSON.parse(run.env[BACKUP_PLAN_VARIABLE] as string);
+}
+
+/** Returns why a backup has to wait: one of its network volumes is not mounted, or is about to leave its agent. */
+export function findBackupObstacle(view: ServicesView, run: RunSpec): string | undefined {
+  const copies = backupPlanOf({ run }).volumes.flatMap(({ app, id }) =>
+    view.reservationsOf(`/${app}`).filter(({ place }) => place.volumes?.some((one) => one.id === id)),
+  );
+  const held = copies.find(findNetworkHold);
+  return held && describeVolumeWait(held);
 }
 
 /** Returns the values of `BackupVolume.app` that the app's volumes can have. */

@@ -364,6 +364,10 @@ export class ServicesState implements ServicesView {
     return Array.from(this.reservations.all(), (one) => this.#statusOf(one));
   }
 
+  networkReservations(): readonly ReservationStatus[] {
+    return [...this.reservations.all()].filter((one) => one.networkVolumes).map((one) => this.#statusOf(one));
+  }
+
   /** Returns a refusal if the id is within another role's project. A deleted project owns its name while it has data. */
   findOtherOwner(id: string, role: string): string | undefined {
     const name = projectNameOf(id);

@@ -57,6 +57,7 @@ export function reconcileBackupJobs(context: ServicesContext): void {
     if (change.type === 'put-job')
       for (const { app } of backupPlanOf(change.spec).volumes) state.backupRefusals.set(app, result.message);
   }
+  if (wanted.size > 0 && state.networkReservations().length > 0) options.jobs.volumesChanged(jobsHost);
 }
 
 /** Stores each job's last success with the volumes that it saved, because jobs are replaced and change their volumes. */

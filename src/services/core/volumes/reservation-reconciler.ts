@@ -8,6 +8,7 @@
 
 import type { TimerHandle } from '../../../base/timers.js';
 import { toMilli } from '../../../offers/resources/resource-value.js';
+import { BACKUP_PLAN_VARIABLE } from '../../../wire/backup-task.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
 import { findMountObstacle } from '../../diagnosis/shared-volume-obstacle.js';
 import { isSameForPlacement } from '../../placement/agent-groups.js';
@@ -28,6 +29,7 @@ import type { ServicesEvent } from '../protocol/protocol.js';
 import { isVolumeMounted, requestNewOffers } from '../reservations/reservation-users.js';
 import { deleteReservationRecord, recover, updateDetails } from '../reservations/transitions.js';
 import { AGENT_RETURN_MS, reviewRestoredReservations } from '../restore/restored-reservations.js';
+import { findBackupObstacle } from '../state/backup-jobs.js';
 import { isInventoryConfirmed } from '../state/reservation-inventory.js';
 import {
   holdsData,
@@ -83,10 +85,11 @@ export class ReservationReconciler implements ReservationHandler {
   }
 
   /**
-   * Returns why a run cannot mount its shared volumes, if it cannot. Each run is checked, because a job can be changed
+   * Returns why a run cannot mount its shared volumes or back up its volumes, if it cannot. Each run is checked, because a job can be changed
    * outside of a release.
    */
   findRunObstacle({ state }: ServicesContext, run: RunSpec): string | undefined {
+    if (BACKUP_PLAN_VARIABLE in run.env) return findBackupObstacle(state, run);
     const volumes = sharedVolumesOf(run).map((volume) => state.sharedVolumeOf(volume));
     return findMountConflict(state, run) ?? findMountObstacle(volumes)?.cause;
   }

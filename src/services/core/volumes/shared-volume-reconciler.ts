@@ -5,6 +5,7 @@
  */
 
 import type * as mesos from '../../../wire/gen/mesos.js';
+import { findMountObstacle } from '../../diagnosis/shared-volume-obstacle.js';
 import { buildReserveOperations, reservedResourcesByInstance } from '../../placement/reserved-resources.js';
 import { type Reservation, sharedVolumeIn } from '../../records/reservations.js';
 import { hostUsersOf } from '../../spec/app-traits.js';
@@ -63,7 +64,9 @@ export class SharedVolumeReconciler {
       const isMountable = presenceOf(reservation) === 'created' && state.mayLaunchOn(reservation);
       for (const { id } of isMountable ? (place.volumes ?? []) : []) mountable.set(id, volume);
       const obstacle = agentBlockingReason(agent, context.now.unixMs);
-      seen.set(volume, [instanceId, place.agentId, reservation.state, isMountable, obstacle, size].join());
+      // A waiting run quotes the step of a network volume.
+      const wait = reservation.networkVolumes && findMountObstacle([state.sharedVolumeOf(volume)])?.cause;
+      seen.set(volume, [instanceId, place.agentId, reservation.state, isMountable, obstacle, size, wait].join());
     }
     // Include each project's latest release in the fingerprints, because it determines which runs may mount a volume.
     for (const [name, project] of state.projects)

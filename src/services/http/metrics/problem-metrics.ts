@@ -7,6 +7,7 @@ import { findIngressProblem } from '../../core/decisions/lost-ingresses.js';
 import { desiredInstancesOf, type ServicesView } from '../../core/model/view.js';
 import type { JobsView } from '../../core/protocol/job-protocol.js';
 import { appStatusOf, compareProblems, findJobProblem, listAgentProblems } from '../../core/read/problems.js';
+import { listDuplicateNodeProblems, listNetworkVolumeProblems } from '../../core/read/storage-problems.js';
 import type { ServiceProblem } from '../../records/problems.js';
 import { ROUTE_STATES, type RoutesReport, routeStateOf } from '../../records/routes.js';
 import { LATENCY_BOUNDS_MS } from '../../records/traffic.js';
@@ -59,14 +60,15 @@ export async function formatProblemMetrics(
       load: view.usage.get(job.spec.id),
       problem: findJobProblem(job, jobs, view.secrets, now, withoutProjects),
     }));
+  const copies = [...view.leftBehindVolumes(), ...listNetworkVolumeProblems(view, now)].map(({ copy }) => copy);
   const listedApps = mostUrgent(apps);
   const listedJobs = mostUrgent(visibleJobs);
   return [
     gauge('problems', 'Apps, jobs, agents and volumes that need attention.', [
       ...totals('app', apps),
       ...totals('job', visibleJobs),
-      ['kind="volume"', [...view.orphans(), ...view.leftBehindVolumes().map(({ copy }) => copy)].filter(maySee).length],
-      ['kind="agent"', listAgentProblems(view, maySee).length],
+      ['kind="volume"', [...view.orphans(), ...copies].filter(maySee).length],
+      ['kind="agent"', listAgentProblems(view, maySee).length + listDuplicateNodeProblems(view, now).length],
     ]),
     gauge(
       'ingress_lost',

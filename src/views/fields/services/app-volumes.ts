@@ -2,12 +2,9 @@
 
 import { formatMegabytes, workloadName } from '../../../base/text/format.js';
 import { sh } from '../../../base/text/shell-word.js';
+import { describeAgentObstacle } from '../../../services/api/messages/agent-obstacles.js';
 import { describeLoss } from '../../../services/api/messages/loss-messages.js';
-import {
-  describeAgentObstacle,
-  describeResize,
-  describeVolumeWait,
-} from '../../../services/api/messages/reservation-messages.js';
+import { describeResize, describeVolumeWait } from '../../../services/api/messages/reservation-messages.js';
 import type { AppReport } from '../../../services/api/reports.js';
 import { toVolumeStorage } from '../../../services/api/volume-storage.js';
 import { hasOwnWrites, lastWriteOf, volumePathsOf } from '../../../services/records/copies.js';

@@ -33,8 +33,7 @@ const EFFECTS = {
     "The agent's resources will be offered again. Instances that have moved do not move back. This cancels a drain that still waits for apps or jobs.",
 };
 
-const STAYS_AVAILABLE =
-  'Apps that move stay available: an instance stops only after its replacement is ready, or at the deadline.';
+const STAYS_AVAILABLE = 'stay available: an instance stops only after its replacement is ready, or at the deadline.';
 
 /** Returns the downtime that a drain causes. */
 export function describePlannedOutages({
@@ -53,7 +52,9 @@ export function describeSteps(plan: AgentChangePlan, notes: readonly string[]): 
   const { kind } = plan.change;
   return [
     ...describeConsequences(plan).map((text) => `${text.charAt(0).toUpperCase()}${text.slice(1)}.`),
-    ...(plan.movesApps ? [STAYS_AVAILABLE] : []),
+    ...(plan.movesApps
+      ? [`Apps that move ${plan.evacuation?.movesVolumes ? 'without volumes ' : ''}${STAYS_AVAILABLE}`]
+      : []),
     ...notes.map((text) => (text.endsWith('.') ? text : `${text}.`)),
     ...(kind === 'gone' ? [] : [EFFECTS[kind]]),
   ];

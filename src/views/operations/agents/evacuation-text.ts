@@ -21,7 +21,8 @@ const OUTAGE_ENDS: Readonly<Record<StayReason, string | undefined>> = {
 /** Returns one sentence for each app whose instances the drain stops without a replacement. */
 export function describeOutages(tasks: readonly EvacuatedTask[]): readonly string[] {
   const outages = tasks.flatMap((task) => {
-    const until = task.state === 'staying' ? OUTAGE_ENDS[task.reason] : undefined;
+    const ofMove = task.networkMove === 'instance' ? 'briefly while it moves with its volumes' : undefined;
+    const until = task.state === 'staying' ? OUTAGE_ENDS[task.reason] : ofMove;
     if (until === undefined) return [];
     const name = task.id === undefined ? 'A hidden app' : workloadName(task.id);
     return `${name} will be down ${until}, unless it also has instances elsewhere.`;
@@ -51,22 +52,33 @@ export function describeObstacles(tasks: readonly EvacuatedTask[]): readonly str
 
 function obstacleOf(task: EvacuatedTask): string | undefined {
   if (task.state === 'job') return `job ${task.id ?? '(hidden)'} has a run that has not finished`;
-  const name = task.id === undefined ? 'a hidden app' : workloadName(task.id);
+  const hidden = task.networkMove === 'volume' ? 'a hidden volume' : 'a hidden app';
+  const name = task.id === undefined ? hidden : workloadName(task.id);
   if (task.state === 'staying') return `${name} ${STAY_TEXTS[task.reason]}`;
   if (task.state === 'movable' && task.missingMember !== undefined)
     return `${name} cannot stop a member while ${task.missingMember} is not ready`;
+  if (task.state === 'movable' && task.networkMove !== undefined)
+    return task.networkMove === 'instance'
+      ? `${name} moves with its volumes, with a short outage`
+      : `${name} is on network storage, and moves to another agent`;
   if (task.state !== 'moving') return undefined;
+  if (task.networkMove !== undefined) return `${name} has not moved yet${task.cause ? `: ${task.cause}` : ''}`;
   return `${name} has no ready replacement${task.cause === undefined ? '' : `: ${task.cause}`}`;
 }
 
 /** Counts the tasks that a drain waits for, such as "2 instances to move and 1 job run to finish". '' if there are none. */
 export function describeAwaited(tasks: readonly EvacuatedTask[]): string {
-  const part = (noun: string, verb: string, ...states: readonly EvacuatedTask['state'][]) => {
-    const { length } = tasks.filter((task) => states.includes(isRunningMember(task) ? 'stopping' : task.state));
+  const kindOf = (task: EvacuatedTask) => {
+    if (task.networkMove !== undefined) return task.networkMove === 'volume' ? 'volume' : 'moving';
+    return isRunningMember(task) ? 'stopping' : task.state;
+  };
+  const part = (noun: string, verb: string, ...kinds: readonly ReturnType<typeof kindOf>[]) => {
+    const { length } = tasks.filter((task) => kinds.includes(kindOf(task)));
     return length === 0 ? [] : [`${formatCountWithNoun(length, noun)} to ${verb}`];
   };
   return [
     ...part('instance', 'move', 'movable', 'moving'),
+    ...part('volume', 'move', 'volume'),
     ...part('instance', 'stop', 'stopping'),
     ...part('job run', 'finish', 'job'),
   ].join(' and ');
@@ -75,5 +87,6 @@ export function describeAwaited(tasks: readonly EvacuatedTask[]): string {
 export function describePlan(tasks: readonly EvacuatedTask[], deadlineMs: number): readonly string[] {
   const awaited = describeAwaited(tasks);
   const wait = awaited === '' ? [] : [`The drain waits up to ${formatElapsedMs(deadlineMs)} for ${awaited}.`];
-  return [...wait, ...describeObstacles(tasks.filter(({ state }) => state === 'staying' || state === 'movable'))];
+  const known = tasks.filter(({ networkMove, state }) => state === 'staying' || state === 'movable' || networkMove);
+  return [...wait, ...describeObstacles(known)];
 }

@@ -2,6 +2,7 @@
  * The first part of `agent drain`: deactivates the agent, has the services scheduler move its instances, and waits.
  * Every step is idempotent, so a drain survives failovers and can be run again after an interrupt.
  */
+
 import { MesoError } from '../../../base/error.js';
 import { pause } from '../../../base/system/pause.js';
 import { formatElapsedMs } from '../../../base/text/format.js';
@@ -9,6 +10,7 @@ import { sh } from '../../../base/text/shell-word.js';
 import { withinTimeout } from '../../../client/within-timeout.js';
 import type { EvacuatedTask } from '../../../services/api/reports.js';
 import type { ServicesClient } from '../../../services/api/services-client.js';
+import { csiPluginsAmong } from '../../../wire/agent-features.js';
 import type { Agent } from '../../../wire/gen/mesoctl-api.js';
 import { sendChange } from '../send-change.js';
 import { type AgentSession, fetchAgent, type Notice, type NoticeListener, note, warning } from './agent-session.js';
@@ -65,7 +67,7 @@ const MAX_WITHDRAWAL_MS = 60_000;
 const NOTHING_TO_MOVE: ReadonlySet<Agent['state']> = new Set(['DRAINING', 'DRAINED', 'UNREACHABLE']);
 
 /**
- * Reports what is going to move, and changes nothing. Returns undefined if the agent has no apps or jobs. If they cannot
+ * Reports what is going to move, and changes nothing. Returns undefined if the agent has no apps, jobs or network volumes. If they cannot
  * be moved, it reports a warning and returns `failed`, because a drain must also work without a scheduler.
  */
 export async function planEvacuation(
@@ -74,7 +76,9 @@ export async function planEvacuation(
   onNotice: NoticeListener,
   session: AgentSession,
 ): Promise<Evacuation | 'failed' | undefined> {
-  if (agent.usage?.tasks === 0 || NOTHING_TO_MOVE.has(agent.state)) return undefined;
+  // The volume of a stopped service stays mounted without a task.
+  const isEmpty = agent.usage?.tasks === 0 && csiPluginsAmong(agent.features).length === 0;
+  if (isEmpty || NOTHING_TO_MOVE.has(agent.state)) return undefined;
   try {
     return await withinTimeout(session.timeoutMs, 'the built-in scheduler', async (signal) => {
       const scheduler = await options.findScheduler();
@@ -109,6 +113,10 @@ export class Evacuation {
 
   get movesApps(): boolean {
     return this.tasks.some((task) => (task.state === 'movable' && !isRunningMember(task)) || task.state === 'moving');
+  }
+
+  get movesVolumes(): boolean {
+    return this.tasks.some(({ networkMove }) => networkMove !== undefined);
   }
 
   get outages(): readonly string[] {
