@@ -54,6 +54,10 @@ export class ReservingCluster extends FakeCluster {
   onAllocated: () => void = () => {};
   /** Called when tasks have arrived at their agent. */
   onLaunched: (tasks: readonly mesos.TaskInfo[], executor: mesos.ExecutorInfo | undefined) => void = () => {};
+  /** Called when an agent has applied an operation, before it sends the status. */
+  onConverted: (agentId: string, operation: mesos.Offer_Operation) => void = () => {};
+  /** If set, it is called when the master has applied operations. They reach the agent with `confirm`, or ahead of a launch. */
+  onDeferred: ((agentId: string) => void) | undefined;
   /** Unconfirmed operations, by agent id. */
   readonly #pending = new Map<string, readonly mesos.Offer_Operation[]>();
   #isSuppressed = false;
@@ -108,7 +112,8 @@ export class ReservingCluster extends FakeCluster {
 
   override offer(): void {
     this.#endExecutors();
-    if (!this.delaysResizes) for (const agentId of [...this.#pending.keys()]) this.#confirm(agentId);
+    if (!this.delaysResizes && this.onDeferred === undefined)
+      for (const agentId of [...this.#pending.keys()]) this.confirm(agentId);
     this.#allocate();
     this.onAllocated();
   }
@@ -133,10 +138,22 @@ export class ReservingCluster extends FakeCluster {
     this.#pending.clear();
   }
 
-  #confirm(agentId: string): void {
+  /** Lets the agent apply its unconfirmed operations. Only the first `count` have reached it, and the others are returned. */
+  confirm(agentId: string, count = Number.POSITIVE_INFINITY): readonly mesos.Offer_Operation[] {
     const operations = this.#pending.get(agentId) ?? [];
     this.#pending.delete(agentId);
-    for (const operation of operations) this.#convert(agentId, operation);
+    for (const operation of operations.slice(0, count)) this.#convert(agentId, operation);
+    return operations.slice(count);
+  }
+
+  #defer(agentId: string, operations: readonly mesos.Offer_Operation[]): void {
+    for (const operation of operations) {
+      const result = applyOperation(this.#freeOn(agentId), operation);
+      if (!isRejection(result)) this.#pending.set(agentId, [...(this.#pending.get(agentId) ?? []), operation]);
+      else if (operation.id !== undefined)
+        this.scheduler?.operation({ operation_id: operation.id, state: 'OPERATION_ERROR', message: result.message });
+    }
+    this.onDeferred?.(agentId);
   }
 
   #allocate(): void {
@@ -172,7 +189,11 @@ export class ReservingCluster extends FakeCluster {
     }
     const agentId = this.#offered.get(offerId)?.agentId;
     this.#offered.delete(offerId);
-    if (agentId !== undefined) this.#confirm(agentId);
+    if (agentId !== undefined && this.onDeferred && !operations.some(({ type }) => type?.startsWith('LAUNCH'))) {
+      this.#defer(agentId, operations);
+      return;
+    }
+    if (agentId !== undefined) this.confirm(agentId);
     if (agentId !== undefined && operations.every(({ id }) => id?.value.startsWith('resize.'))) {
       const repeated = operations.filter(({ type }) => type !== 'UNRESERVE' && this.duplicates());
       this.#pending.set(agentId, [...operations, ...repeated]);
@@ -187,7 +208,8 @@ export class ReservingCluster extends FakeCluster {
   }
 
   override freeResources(agentId: string, operations: readonly mesos.Offer_Operation[]): void {
-    for (const operation of operations) this.#convert(agentId, operation);
+    if (this.onDeferred) this.#defer(agentId, operations);
+    else for (const operation of operations) this.#convert(agentId, operation);
   }
 
   override acknowledgeOperation({ operation_id }: mesos.OperationStatus): void {
@@ -247,7 +269,10 @@ export class ReservingCluster extends FakeCluster {
     const isPossible = !isRejection(applyOperation(this.#freeOn(agentId), operation));
     const isDone = isPossible && !(this.broken.has(agentId) && type !== 'RESERVE' && type !== 'UNRESERVE');
     const total = applyOperation(assertPresent(this.totals.get(agentId), agentId), operation);
-    if (isDone && !isRejection(total)) this.totals.set(agentId, total);
+    if (isDone && !isRejection(total)) {
+      this.totals.set(agentId, total);
+      this.onConverted(agentId, operation);
+    }
     if (operation_id === undefined) return;
     const status: mesos.OperationStatus = {
       operation_id,

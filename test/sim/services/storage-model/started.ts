@@ -1,0 +1,32 @@
+/** The start of the scenario tests. */
+import { onTestFailed } from 'vitest';
+import type { Settings, Workload } from './definitions.js';
+import { Operator, type OperatorOptions } from './operator.js';
+
+/** Returns a cluster with only the first machine active. The transcript is added to the error of a failed test. */
+export function clusterWith(options: OperatorOptions = {}): Operator {
+  const operator = new Operator(options);
+  for (const machine of operator.machines.slice(1)) operator.setMode(machine, 'deactivated');
+  operator.run(1);
+  onTestFailed(({ task }) => {
+    const error = task.result?.errors?.[0];
+    if (error !== undefined) error.message = [error.message.split('\n')[0], ...operator.transcript].join('\n');
+  });
+  return operator;
+}
+
+/** Returns a cluster in which the workload runs on m1, and the calls so far are forgotten. */
+export function started(name: Workload, settings: Settings = {}, options: OperatorOptions = {}): Operator {
+  const operator = clusterWith(options);
+  operator.deploy(name, settings);
+  operator.run(30);
+  for (const machine of operator.machines) operator.setMode(machine, 'active');
+  operator.run(1);
+  operator.provider.calls.length = 0;
+  return operator;
+}
+
+/** Returns the calls as "attach node-m1" or "create". */
+export function callsOf({ provider }: Operator): readonly string[] {
+  return provider.calls.map((call) => ('nodeId' in call ? `${call.type} ${call.nodeId}` : call.type));
+}
