@@ -430,8 +430,8 @@ Json OfferOperationReserve::to_json() const { return detail::Writer(extra).repea
 OfferOperationReserve OfferOperationReserve::from_json(const Json& json) { OfferOperationReserve v; detail::Reader(json, "OfferOperationReserve").repeated("resources", v.resources).repeated("source", v.source).finish(v.extra); return v; }
 Json OfferOperationUnreserve::to_json() const { return detail::Writer(extra).repeated("resources", resources).finish(); }
 OfferOperationUnreserve OfferOperationUnreserve::from_json(const Json& json) { OfferOperationUnreserve v; detail::Reader(json, "OfferOperationUnreserve").repeated("resources", v.resources).finish(v.extra); return v; }
-Json OfferOperationCreate::to_json() const { return detail::Writer(extra).repeated("volumes", volumes).field("mesoctl_mounts", mesoctl_mounts).finish(); }
-OfferOperationCreate OfferOperationCreate::from_json(const Json& json) { OfferOperationCreate v; detail::Reader(json, "OfferOperationCreate").repeated("volumes", v.volumes).field("mesoctl_mounts", v.mesoctl_mounts).finish(v.extra); return v; }
+Json OfferOperationCreate::to_json() const { return detail::Writer(extra).repeated("volumes", volumes).finish(); }
+OfferOperationCreate OfferOperationCreate::from_json(const Json& json) { OfferOperationCreate v; detail::Reader(json, "OfferOperationCreate").repeated("volumes", v.volumes).finish(v.extra); return v; }
 Json OfferOperationDestroy::to_json() const { return detail::Writer(extra).repeated("volumes", volumes).finish(); }
 OfferOperationDestroy OfferOperationDestroy::from_json(const Json& json) { OfferOperationDestroy v; detail::Reader(json, "OfferOperationDestroy").repeated("volumes", v.volumes).finish(v.extra); return v; }
 Json TaskGroupInfo::to_json() const { return detail::Writer(extra).repeated("tasks", tasks).finish(); }
