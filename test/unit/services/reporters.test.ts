@@ -29,6 +29,8 @@ function setUp() {
       projects: new Map(),
       orphans: () => [],
       leftBehindVolumes: () => [],
+      networkReservations: () => [],
+      agents: new Map(),
       allReservations: () => [],
       failingAgents,
     },

@@ -121,6 +121,7 @@ export class FakeServices implements ActiveScheduler {
       allReservations: () => this.reservations,
       orphans: () => this.orphans,
       leftBehindVolumes: () => [],
+      networkReservations: () => [],
       failingAgents: () => [],
       reservationsOf: (id) => this.reservations.filter(({ appId }) => appId === id),
       waitOf: (id) => this.waits.get(id),
