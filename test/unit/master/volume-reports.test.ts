@@ -48,6 +48,34 @@ it('shows a caller only the identities and the changes of its roles', () => {
   expect(updatesOf(watcher)).toEqual([[10]]);
 });
 
+const mount = { role: 'shop', id: 's', plugin: 'disks', provider_id: 'v', epoch: 1, state: 'MOUNTING' } as const;
+const node = { plugin: 'disks', node_id: 'n' };
+
+function storageOf({ events }: ReturnType<Harness['watch']>): unknown[] {
+  const agents = events.flatMap(({ agents_updated }) => agents_updated?.agents ?? []);
+  return agents.map(({ volume_identities: report }) => [report?.mounts ?? [], report?.nodes ?? []]);
+}
+
+it('streams each change of a mount or a CSI node', () => {
+  const { agent, harness } = createCluster();
+  const watcher = harness.watch({ kinds: ['AGENTS'], volume_identities: true });
+  const failed = { ...mount, error: 'busy' };
+  const reports = [{ nodes: [node] }, { mounts: [mount] }, { mounts: [mount] }, { mounts: [failed] }, {}];
+  for (const [sequence, fields] of reports.entries())
+    agent.frame({ volume_identities: { sequence, nodes: [node], ...fields } });
+  expect(storageOf(watcher)).toEqual([[], [mount], [failed], []].map((mounts) => [mounts, [node]]));
+});
+
+it('shows a caller all CSI nodes, and only the mounts of its roles', () => {
+  const { agent, harness } = createCluster(new Harness({ approver: createApprover({ hasAccounts: true }) }));
+  harness.caller = { proof: 'token', principal: 'ann', level: 'view', roles: ['shop'] };
+  const watcher = harness.watch({ kinds: ['AGENTS'], volume_identities: true });
+  const hidden = { ...mount, role: 'blog' };
+  for (const [sequence, mounts] of [[], [hidden], [hidden, mount]].entries())
+    agent.frame({ volume_identities: { sequence, nodes: [node], mounts } });
+  expect(storageOf(watcher)).toEqual([[], [mount]].map((mounts) => [mounts, [node]]));
+});
+
 it('omits the identities of a disconnected agent, and takes lower ones from its next process', () => {
   const { agent, generation } = createCluster();
   agent.frame(report(5, 20));

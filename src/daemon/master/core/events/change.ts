@@ -29,7 +29,7 @@ interface Changes {
   'agent-added': { agent: AgentRecord };
   /** The agent registered, or its details or connection state changed. */
   'agent-changed': { agentId: string; reason: Known<api.Event_AgentsUpdated_Reason>; message?: string | undefined };
-  /** The identities of the agent's volumes in these roles changed. */
+  /** The identities or network mounts of the agent's volumes in these roles changed. */
   'agent-volumes-changed': { agentId: string; roles: readonly string[] };
   'agent-removed': { agentId: string; reason: Known<api.Event_AgentRemoved_Reason>; hostname: string | undefined };
   'framework-added': { framework: FrameworkRecord; reason: FrameworkUpdateReason };

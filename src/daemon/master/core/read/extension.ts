@@ -9,6 +9,7 @@ import type { Resources } from '../../../../offers/resources/resources.js';
 import { toApiAgentFields } from '../../../../wire/agent-features.js';
 import { findMissingLaunchInput } from '../../../../wire/failure-cause.js';
 import type * as api from '../../../../wire/gen/mesoctl-api.js';
+import type { Identities } from '../../../../wire/gen/mesoctl-volumes.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
 import { int64ToNumber } from '../../../../wire/int64.js';
 import { isDetachedCliLaunch } from '../../../../wire/launch-label.js';
@@ -79,15 +80,17 @@ function registeredAgent(agent: AgentView): api.Agent {
     total: toApiAmounts(total),
     reserved: someAmounts(reserved),
     labeled_reservations: labeledReservationsOf(reserved),
-    volume_identities: agent.connected
-      ? agent.volumeIdentities && { volumes: agent.volumeIdentities.volumes }
-      : undefined,
+    volume_identities: agent.connected ? agent.volumeIdentities && omitSequence(agent.volumeIdentities) : undefined,
     short_of_memory: isShortOfMemory(agent.limitReadings) || undefined,
     has_pending_operations: hasPendingOperations(agent) || undefined,
     revocable: someAmounts(total.revocable()),
     usage: toApiAgentUsage(agent),
     full: agent.connected && agent.deactivation === undefined ? agent.full : undefined,
   };
+}
+
+function omitSequence({ sequence: _, ...report }: Identities): Identities {
+  return report;
 }
 
 function labeledReservationsOf(reserved: Resources): mesos.Resource[] | undefined {

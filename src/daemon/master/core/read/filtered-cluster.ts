@@ -165,7 +165,11 @@ export const filterAgent = defineFilteredView<AgentView, ViewAuthorizer>()(
     limitReadings: () => undefined,
     unansweredPorts: () => undefined,
     volumeIdentities: ({ volumeIdentities: report }, authorizer) =>
-      report && { volumes: report.volumes?.filter(({ role }) => authorizer.seesRole(role)) },
+      report && {
+        volumes: report.volumes?.filter(({ role }) => authorizer.seesRole(role)),
+        mounts: report.mounts?.filter(({ role }) => authorizer.seesRole(role)),
+        nodes: report.nodes,
+      },
     held: ({ held }, authorizer) => authorizer.resources(held),
     total: ({ total }, authorizer) => authorizer.resources(total),
     tasks: (agent, authorizer) =>

@@ -11,7 +11,11 @@ import {
   unallocateConversion,
 } from '../../../../offers/resources/operations.js';
 import { Resources } from '../../../../offers/resources/resources.js';
+import { describeFeatureRemedy } from '../../../../wire/agent-features.js';
+import { isBuiltInFrameworkId } from '../../../../wire/app-reservations.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
+import { mountTextOf } from '../../../../wire/network-volumes.js';
+import { validateMountRequests } from '../../../../wire/validation/mount-requests.js';
 import { MAX_OPERATIONS_PER_AGENT } from '../limits.js';
 import type { AgentRecord } from '../model/agent.js';
 import type { FrameworkRecord } from '../model/framework.js';
@@ -52,6 +56,7 @@ export function validateAndBuildConversion(
   const error =
     validateOperationId(context, operation) ??
     validateOperationResources(context, operation) ??
+    validateMounts(context, operation) ??
     validateByType(context, operation);
   if (error !== undefined) return reject('invalid', error);
   if (context.agent.operations.size >= MAX_OPERATIONS_PER_AGENT) return reject('unavailable', TOO_MANY);
@@ -85,6 +90,19 @@ function validateResourceSupport({ agent, framework }: OperationContext, resourc
   const isNested = stack.some(({ role }) => role?.includes('/') === true);
   if (isNested && !agent.capabilitySet.has('HIERARCHICAL_ROLE')) return 'the agent does not support hierarchical roles';
   return undefined;
+}
+
+/** The scheduler API has also checked the scheduler's lease. A driver's calls do not pass through it. */
+function validateMounts({ agent, framework }: OperationContext, operation: mesos.Offer_Operation): string | undefined {
+  const text = mountTextOf(operation);
+  if (text === undefined) return undefined;
+  if (framework === undefined || !isBuiltInFrameworkId(framework.id) || framework.pid !== undefined)
+    return 'only the built-in scheduler may mount volumes with a class';
+  if (operation.type !== 'CREATE') return 'only a CREATE may have mount requests';
+  // Any other agent would create an empty local volume instead.
+  if (agent.features['network-volumes'] !== true)
+    return `agent ${agent.info.hostname} cannot mount volumes with a class: ${describeFeatureRemedy('network-volumes')}`;
+  return validateMountRequests(text, operation.create?.volumes ?? []);
 }
 
 function validateByType(context: OperationContext, operation: mesos.Offer_Operation): string | undefined {

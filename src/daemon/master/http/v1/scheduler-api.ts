@@ -10,12 +10,13 @@ import type { FastPathRule } from '../../../../http/fast-path/simple-head.js';
 import { ACCEPT_BATCHES_HEADER, ACKNOWLEDGEMENT_BATCHES_HEADER, ExtendedCall } from '../../../../wire/call-batches.js';
 import type * as scheduler from '../../../../wire/gen/scheduler.js';
 import { type MessageFormat, negotiateFormat } from '../../../../wire/media-type.js';
+import { mountTextOf } from '../../../../wire/network-volumes.js';
 import { OFFER_REQUESTS_HEADER } from '../../../../wire/offer-requests.js';
 import { TASK_DIGESTS_HEADER } from '../../../../wire/task-digests.js';
 import { validateSchedulerCall } from '../../../../wire/validation/scheduler-call.js';
 import type { CallApiDefinition, CallApiResult, ReceivedCall } from '../../../http/handle-call.js';
 import { SCHEDULER_CALL_PERMISSIONS } from '../../auth/call-permissions.js';
-import { checkSchedulerLease } from '../extension/store-calls.js';
+import { carriesServicesLease, checkSchedulerLease } from '../extension/store-calls.js';
 import type { MasterHandlerContext } from '../handler-context.js';
 import { requireLeader } from '../leader-only.js';
 
@@ -74,11 +75,24 @@ function answer(
   received: ReceivedCall<scheduler.Call>,
 ): CallApiResult<never> | Promise<CallApiResult<never>> {
   const { call, exchange } = received;
+  if (hasMountRequests(call) && !carriesServicesLease(exchange))
+    return logRejection(
+      context,
+      call,
+      reject('forbidden', 'Only the built-in scheduler may mount volumes with a class'),
+    );
   const leaseError = LEASE_GUARDED_CALLS.has(call.type) ? checkSchedulerLease(context, exchange) : undefined;
   if (!(leaseError instanceof Promise)) return leaseError ?? postToCore(context, received);
   return leaseError.then(
     (late) => late ?? (requireLeader(context, exchange) ? postToCore(context, received) : undefined),
   );
+}
+
+/** Such a call needs the scheduler's lease, because in an open cluster any framework can claim the scheduler's id. */
+function hasMountRequests({ accept, more_accepts }: ExtendedCall): boolean {
+  const mounts = ({ operations }: scheduler.Call_Accept = {}) =>
+    operations?.some((operation) => mountTextOf(operation) !== undefined) === true;
+  return mounts(accept) || more_accepts?.some(mounts) === true;
 }
 
 /** Posts the call to the core, which sends the response. */
