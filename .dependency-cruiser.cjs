@@ -14,7 +14,7 @@ const layers = {
   runtime: ['base', 'security', 'net', 'wire', 'offers', 'csi'],
   client: ['base', 'security', 'net', 'wire', 'offers'],
   views: ['base', 'security', 'net', 'wire', 'offers', 'client', 'services', 'compose'],
-  services: ['base', 'security', 'net', 'wire', 'offers', 'http', 'client'],
+  services: ['base', 'security', 'net', 'wire', 'offers', 'http', 'csi', 'client'],
   daemon: [
     'base',
     'security',

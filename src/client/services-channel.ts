@@ -82,4 +82,6 @@ export interface SchedulerSettings {
   readonly scopeSubnet?: string | undefined;
   /** The value of --max-service-port. */
   readonly maxServicePort?: number | undefined;
+  /** The value of --csi-plugin-config-dir. */
+  readonly csiPluginConfigDir?: string | undefined;
 }

@@ -52,6 +52,7 @@ export interface ServicesOptions extends ServicesDeps {
   readonly user: string;
   /** Delay before competing for the lease, which gives other processes priority. */
   readonly delayMs: number;
+  readonly csiPluginConfigDir?: string | undefined;
   readonly logger: Logger;
 }
 
@@ -80,7 +81,19 @@ export async function startServices(options: ServicesOptions): Promise<ServicesH
   });
   const url = `${isSecure ? 'https' : 'http'}://${formatAddress(address)}`;
   const cluster = { access, masters };
-  const term = { store, cluster, createCore, clock: systemClock, logger, user, hostname, url, signal };
+  const { csiPluginConfigDir } = options;
+  const term = {
+    store,
+    cluster,
+    createCore,
+    clock: systemClock,
+    logger,
+    user,
+    hostname,
+    url,
+    csiPluginConfigDir,
+    signal,
+  };
   leadership = new Leadership({
     store,
     holder,

@@ -27,6 +27,7 @@ import { RecordCodec } from '../store/record-codec.js';
 import { AgentWatcher } from './agent-watcher.js';
 import { ChangeReporter } from './change-reporter.js';
 import { type ClaimEffect, sendClaim } from './claim-call.js';
+import { ControllerCalls } from './controller-calls.js';
 import { DriverVolumeGate } from './driver-volume-gate.js';
 import { EventLoop, type ShellEffect } from './event-loop.js';
 import { FeatureGate } from './feature-gate.js';
@@ -64,6 +65,7 @@ export interface TermOptions {
   readonly user: string;
   readonly hostname: string;
   readonly url: string;
+  readonly csiPluginConfigDir?: string | undefined;
   /** Aborted when the process shuts down. */
   readonly signal: AbortSignal;
 }
@@ -143,6 +145,7 @@ export async function runSchedulingTerm(
   const images = new ImageCalls(operator);
   const pull = async (effect: PullEffect) =>
     post({ kind: 'image-pulled', id: effect.id, failure: await images.pull(effect, signal) });
+  const controllers = new ControllerCalls({ ...options, lease, signal, post });
   const createProber = () =>
     new Prober({
       clock,
@@ -167,6 +170,7 @@ export async function runSchedulingTerm(
     records,
     listedRoles: () => framework.listedRoles,
     admitIngress: (address, role) => clients.admitIngress(address, role),
+    checkController: (plugin) => controllers.check(plugin),
     resolveImage: (...request) => images.resolve(...request),
     extendTask: (value, seconds) =>
       operator.resizeTask(
@@ -184,7 +188,18 @@ export async function runSchedulingTerm(
     writer,
     answer: (effect) => dispatcher.answer(effect),
     perform: (effect) =>
-      performOne(effect, { changes, claim, dispatcher, framework, logger, probers, pull, scopes, startSecretWatch }),
+      performOne(effect, {
+        changes,
+        claim,
+        controllers,
+        dispatcher,
+        framework,
+        logger,
+        probers,
+        pull,
+        scopes,
+        startSecretWatch,
+      }),
     onFatal: fail,
   });
   try {
@@ -249,6 +264,7 @@ async function listSchedulerHosts(operator: OperatorClient, ownUrl: string): Pro
 interface Parts {
   readonly changes: ChangeReporter;
   readonly claim: (effect: ClaimEffect) => Promise<void>;
+  readonly controllers: ControllerCalls;
   readonly dispatcher: RequestDispatcher;
   readonly framework: FrameworkConnection;
   readonly logger: Logger;
@@ -260,7 +276,7 @@ interface Parts {
 
 function performOne(
   effect: ShellEffect,
-  { changes, claim, dispatcher, framework, logger, probers, pull, scopes, startSecretWatch }: Parts,
+  { changes, claim, controllers, dispatcher, framework, logger, probers, pull, scopes, startSecretWatch }: Parts,
 ): void {
   switch (effect.kind) {
     case 'publish':
@@ -271,6 +287,9 @@ function performOne(
       return;
     case 'claim':
       void claim(effect);
+      return;
+    case 'call-controller':
+      void controllers.perform(effect);
       return;
     case 'pull-image':
       void pull(effect);

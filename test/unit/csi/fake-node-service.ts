@@ -2,7 +2,8 @@
 import { once } from 'node:events';
 import { mkdirSync } from 'node:fs';
 import { createServer, type ServerHttp2Session, type ServerHttp2Stream } from 'node:http2';
-import * as methods from '../../../src/csi/methods.js';
+import * as controllerMethods from '../../../src/csi/controller-methods.js';
+import * as nodeMethods from '../../../src/csi/methods.js';
 import { decodeProtobuf } from '../../../src/wire/codec.js';
 
 export interface ReceivedCall {
@@ -13,6 +14,7 @@ export interface ReceivedCall {
   readonly stream: ServerHttp2Stream;
 }
 
+const methods = { ...nodeMethods, ...controllerMethods };
 const HEADERS = { ':status': 200, 'content-type': 'application/grpc' };
 /** The capabilities 99, which no version of CSI defines, and STAGE_UNSTAGE_VOLUME. */
 const [UNKNOWN_CAPABILITY, STAGING] = ['0a040a020863', '0a040a020801'];
@@ -54,7 +56,7 @@ export class FakeNodeService {
       const chunks: Buffer[] = [];
       stream.on('error', () => undefined).on('data', (chunk: Buffer) => chunks.push(chunk));
       stream.on('end', () => {
-        const name = String(headers[':path']).replace(/^\/csi\.v1\.(Node|Identity)\//, '');
+        const name = String(headers[':path']).replace(/^\/csi\.v1\.(Controller|Node|Identity)\//, '');
         const bytes = Buffer.concat(chunks).subarray(5);
         const call = { name, request: decodeProtobuf(Reflect.get(methods, name).request, bytes), bytes, stream };
         this.calls.push(call);
