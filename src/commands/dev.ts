@@ -64,6 +64,10 @@ export default class Dev extends BaseCommand {
         'source of images whose names have no registry: a URL, or an absolute directory of archives (Docker Hub)',
       helpValue: 'URL|DIR',
     }),
+    'csi-plugin-config-dir': Flags.string({
+      summary: 'directory with a JSON file for each CSI plugin, for the master and the first agent',
+      helpValue: 'PATH',
+    }),
     'private-ports': Flags.boolean({
       summary: 'filter private ports (on); turn it off for a kernel that cannot, such as that of WSL2',
       allowNo: true,
@@ -88,6 +92,7 @@ export default class Dev extends BaseCommand {
       dnsPort: flags['dns-port'],
       dockerSocket: flags['docker-socket'],
       dockerRegistry: flags['docker-registry'],
+      csiPluginConfigDir: flags['csi-plugin-config-dir'],
       enforcesPrivatePorts: flags['private-ports'],
       fitTimeoutMs: 30_000,
     });

@@ -59,6 +59,10 @@ export default class ServicesStart extends BaseCommand {
       helpValue: 'CIDR',
       default: DEFAULT_SCOPE_SUBNET,
     }),
+    'csi-plugin-config-dir': Flags.string({
+      summary: 'directory with a JSON file for each CSI plugin of a storage class',
+      helpValue: 'PATH',
+    }),
   };
 
   async run(): Promise<void> {

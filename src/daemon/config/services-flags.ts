@@ -75,6 +75,14 @@ export const SERVICES_FLAGS = {
     },
     String(SERVICE_PORT_RANGE.last),
   ),
+  csiPluginConfigDir: optionalFlag({
+    name: 'csi-plugin-config-dir',
+    summary:
+      'directory with a JSON file for each CSI plugin of a storage class, read for each call (default: no plugins)',
+    // An empty value selects no directory, as for an agent, which may share the environment variable.
+    kind: { ...kinds.path, parse: (text: string) => (text === '' ? text : kinds.path.parse(text)) },
+    group,
+  }),
   dnsPort: optionalFlag({
     name: 'dns-port',
     summary:

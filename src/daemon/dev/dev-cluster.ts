@@ -39,6 +39,8 @@ export interface DevClusterOptions {
   readonly services?: boolean | undefined;
   /** Undefined disables the DNS server. */
   readonly dnsPort?: number | undefined;
+  /** Of the agents, only the first gets the plugins, because each needs its own CSI node ID. */
+  readonly csiPluginConfigDir?: string | undefined;
   /** False leaves private ports open, for a kernel that cannot filter them. */
   readonly enforcesPrivatePorts?: boolean | undefined;
   /** Aborts the startup. */
@@ -84,6 +86,7 @@ export async function startDevCluster(options: DevClusterOptions): Promise<DevCl
 async function startParts(
   {
     agents: count,
+    csiPluginConfigDir,
     dnsPort,
     dockerRegistry,
     dockerSocket,
@@ -113,8 +116,16 @@ async function startParts(
   const cgroupsRoot = `mesoctl-dev-${process.pid}`;
   lifecycle.defer('cgroups', () => removeCgroup(cgroupsRoot));
   const pingFlags = usesFastPings === true ? FAST_PING_FLAGS : {};
+  const csiFlags = { 'csi-plugin-config-dir': csiPluginConfigDir };
   const { config } = loadMasterConfig(
-    sourcesOf({ port, services, 'dns-port': dnsPort, 'work-dir': join(directory, 'master'), ...pingFlags }),
+    sourcesOf({
+      port,
+      services,
+      'dns-port': dnsPort,
+      'work-dir': join(directory, 'master'),
+      ...pingFlags,
+      ...csiFlags,
+    }),
   );
   const master = await DevMaster.start(config, logger);
   lifecycle.defer('master', () => master.stop());
@@ -135,6 +146,7 @@ async function startParts(
       'docker-socket': dockerSocket,
       resources: formatAgentResourceShare(capacity, index, count),
       'executor-shutdown-grace-period': SHUTDOWN_GRACE_PERIOD,
+      ...(index === 0 && csiFlags),
     };
     const name = `agent-${index + 1}`;
     const agent = await DevAgent.start(name, loadAgentConfig(sourcesOf(flags)).config, logger, {

@@ -1,4 +1,5 @@
 /** Starts the services subprocess with the master's addresses and identity, and forwards later changes to it. */
+import { resolve } from 'node:path';
 import { currentUserName } from '../../base/system/account.js';
 import { systemClock } from '../../base/system/clock.js';
 import { deferred } from '../../base/system/deferred.js';
@@ -90,6 +91,8 @@ async function settingsOf(deps: ServicesSubprocessDeps): Promise<ServicesSetting
     stabilityPeriodMs: config.stabilityPeriodMs,
     maxServicePort: config.maxServicePort,
     scopeSubnet: config.scopeSubnet,
+    // The subprocess has another working directory.
+    csiPluginConfigDir: config.csiPluginConfigDir && resolve(config.csiPluginConfigDir),
     delayMs: isLeading() ? 0 : DELAY_MS,
     logLevel,
     tls: secure && {

@@ -25,6 +25,7 @@ export interface ServicesFlags extends ClusterFlags, ListenFlags {
   readonly 'stability-period': string;
   readonly 'scope-subnet': string;
   readonly 'max-service-port'?: number;
+  readonly 'csi-plugin-config-dir'?: string | undefined;
   readonly debug: boolean;
 }
 
@@ -58,6 +59,7 @@ export async function runServices(flags: ServicesFlags): Promise<void> {
     stabilityPeriodMs: parseDurationFlag('--stability-period', flags['stability-period']),
     maxServicePort: flags['max-service-port'],
     scopeSubnet: flags['scope-subnet'],
+    csiPluginConfigDir: flags['csi-plugin-config-dir'],
     logger: createDaemonLogger('mesoctl-services', flags.debug ? 'debug' : 'info'),
   };
   await runDaemon(async (signal) => {

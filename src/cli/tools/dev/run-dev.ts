@@ -40,6 +40,7 @@ export interface DevOptions {
   readonly services?: boolean | undefined;
   /** Undefined disables DNS. */
   readonly dnsPort?: number | undefined;
+  readonly csiPluginConfigDir?: string | undefined;
   /** Socket of the Docker daemon. Undefined disables the Docker containerizer. */
   readonly dockerSocket?: string | undefined;
   /** Default registry URL or image directory. If undefined, the agent's default applies. */
@@ -72,6 +73,7 @@ export async function runDev(input: TaskRequestInput | undefined, options: DevOp
       enforcesPrivatePorts: options.enforcesPrivatePorts,
       services: options.services ?? (request === undefined || options.dnsPort !== undefined ? undefined : false),
       dnsPort: options.dnsPort,
+      csiPluginConfigDir: options.csiPluginConfigDir,
       usesFastPings: plan.some(({ kind }) => kind === 'agent'),
       signal: interrupts.stage(0),
     }).catch((error: unknown) => {
