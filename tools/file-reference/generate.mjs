@@ -107,7 +107,9 @@ function formatNativeSections({ project, ...schemas }) {
     if (new Set(keys.map(({ kinds }) => kinds.join())).size === 1) return formatKeys(title, keys);
     return formatTable(title, ['Key', 'Kinds', 'Type', 'Default', 'Description'], keys.map(format));
   });
-  const ofProject = [...keysOf(project)].filter(({ path }) => rows.get(path)?.section !== NATIVE_SECTIONS.kind);
+  const hasRow = ({ cells, path }) =>
+    rows.get(path)?.section === NATIVE_SECTIONS.kind || isDeepStrictEqual(rows.get(path)?.cells, cells);
+  const ofProject = [...keysOf(project)].filter((key) => !hasRow(key));
   return [...tables, formatKeys('Projects', ofProject)];
 }
 

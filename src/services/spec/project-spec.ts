@@ -65,7 +65,9 @@ export interface ProjectVolume {
 }
 
 /** Returns the volume's `protect` key, which defaults to true with a class. */
-export function effectiveProtectionOf(volume: Pick<ProjectVolume, 'protect' | 'storageClass'> = {}): boolean | undefined {
+export function effectiveProtectionOf(
+  volume: Pick<ProjectVolume, 'protect' | 'storageClass'> = {},
+): boolean | undefined {
   return volume.protect ?? (volume.storageClass === undefined ? undefined : true);
 }
 

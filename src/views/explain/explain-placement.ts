@@ -12,12 +12,10 @@ import type { OfferRejectionReason } from '../../services/records/queues.js';
 import type { ReservationStatus } from '../../services/records/reservations.js';
 import type { VerdictCode } from '../../services/records/verdict.js';
 import type { AppSpec } from '../../services/spec/app-spec.js';
-import { persistentVolumesOf } from '../../services/spec/app-traits.js';
-import { volumeClassOf } from '../../services/spec/network-volumes.js';
+import { volumeDiskOf } from '../../services/spec/network-volumes.js';
 import { priorityOf } from '../../services/spec/priority.js';
 import type { Call_Why } from '../../wire/gen/mesoctl-api.js';
 import type { ClaimStatus } from '../../wire/gen/mesoctl-claims.js';
-import { NETWORK_VOLUME_DISK_MB } from '../../wire/network-volumes.js';
 import type { WhyExplanation } from '../fields/health/problems.js';
 import { advertisedHostOf } from '../fields/services/app-name.js';
 import { type ExplainClient, toEvidence } from './explanation.js';
@@ -86,12 +84,7 @@ export async function explainPlacement(client: Client, spec: Workload, signal: A
   const where = constraints.flatMap(([field, operator, value]) =>
     value && SIGNS[operator] ? [`${field.replace(/^@/, '')}${SIGNS[operator]}${value}`] : [],
   );
-  const volumes = persistentVolumesOf(spec).reduce(
-    (sum, { containerPath, persistent }) =>
-      sum + (volumeClassOf(spec, containerPath) ? NETWORK_VOLUME_DISK_MB : persistent.size),
-    0,
-  );
-  const query = buildPlacementQuery({ ...spec, disk: disk + volumes, ports: ports.length }, role, where);
+  const query = buildPlacementQuery({ ...spec, disk: disk + volumeDiskOf(spec), ports: ports.length }, role, where);
   const figures = await askMaster(client, query, signal);
   // If an agent is free, the master's advice is meant for framework authors, so it is replaced.
   const isFree = figures.reasons?.[0]?.code === 'AVAILABLE' || figures.reasons?.[0]?.code === 'FILTERED';

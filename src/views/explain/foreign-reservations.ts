@@ -7,7 +7,8 @@ import { containsRanges } from '../../offers/resources/resource-value.js';
 import { Resources } from '../../offers/resources/resources.js';
 import type { AppReport } from '../../services/api/reports.js';
 import type { AppSpec } from '../../services/spec/app-spec.js';
-import { fixedHostPortsOf, persistentVolumesOf } from '../../services/spec/app-traits.js';
+import { fixedHostPortsOf } from '../../services/spec/app-traits.js';
+import { volumeDiskOf } from '../../services/spec/network-volumes.js';
 import type * as master from '../../wire/gen/master.js';
 import type { WhyExplanation } from '../fields/health/problems.js';
 import { foreignReservationsOf, formatReserved } from '../operations/reservations.js';
@@ -65,7 +66,7 @@ function describeBlockers(agent: master.Response_GetAgents_Agent, spec: AppSpec)
 
 function countShortages(spec: AppSpec, free: Resources): number {
   const { cpus, gpus, mem } = spec;
-  const disk = persistentVolumesOf(spec).reduce((sum, { persistent }) => sum + persistent.size, spec.disk);
+  const disk = spec.disk + volumeDiskOf(spec);
   const amounts = Object.entries({ cpus, disk, gpus, mem }).filter(([name, amount]) => free.scalar(name) < amount);
   const ports = fixedHostPortsOf(spec).filter((port) => !containsRanges(free.ranges('ports'), [port, port]));
   return amounts.length + ports.length;

@@ -22,6 +22,7 @@ import { isReservationRetained, presenceOf } from '../state/reservation-states.j
 import type { ServicesContext } from '../step/context.js';
 import { changeStorageClass } from '../storage/classes.js';
 import { describeSilentMember, validateKillAndScale } from '../validation/member-changes.js';
+import { findClassChange } from '../validation/resident-changes.js';
 import { findAddressClash } from '../validation/scope-conflicts.js';
 import { checkRoleShare } from '../validation/shared-limits.js';
 import { expectPause } from '../volumes/backups.js';
@@ -228,6 +229,9 @@ function controlRollout(context: ServicesContext, change: RolloutChange, by: Cha
   } else if (action !== 'abort' || !['rolling', 'awaiting', 'paused'].includes(rollout.state)) return refusal;
   else {
     const old = appEntry.appOf(rollout.from ?? '');
+    const reclassed = old && findClassChange(context.state, old.spec, appEntry.app.spec);
+    if (reclassed !== undefined)
+      return { type: 'refused', status: 409, message: `cannot abort ${appId}: ${reclassed}` };
     const warnings = warnOfDataRisk(context, { id: appId, spec: old?.spec ?? null, restores: rollout.from });
     if (!beginRollback(context, appEntry, rollout, ABORTED, by)) return refuseAbort(appId);
     return withResultWarnings({ type: 'done' }, warnings);

@@ -28,6 +28,7 @@ import type { AppEntry } from '../state/app-entry.js';
 import type { InstancesByStatus } from '../state/instance-index.js';
 import { countLive } from '../state/instance-index.js';
 import type { ServicesContext } from '../step/context.js';
+import { findClassChange } from '../validation/resident-changes.js';
 import { awaitCanaryRequests, checkRequests, requestFailureOf } from './check-requests.js';
 import { findCrashLoopRollback } from './crash-loops.js';
 import { advanceStabilityPeriod } from './stability.js';
@@ -321,8 +322,8 @@ function fail(context: ServicesContext, appEntry: AppEntry, rollout: Rollout, fa
 }
 
 /**
- * Rolls back to the previous configuration, keeping its remaining tasks. Returns false if there is none, or if an
- * automatic rollback, which has no `requester`, would risk a project's data.
+ * Rolls back to the previous configuration, keeping its remaining tasks. Returns false if there is none, if it would
+ * change a volume's class, or if an automatic rollback, which has no `requester`, would risk a project's data.
  */
 export function beginRollback(
   context: ServicesContext,
@@ -335,6 +336,7 @@ export function beginRollback(
   const { reason } = cause;
   const before = from === undefined || from === to ? undefined : appEntry.appOf(from);
   if (before === undefined || from === undefined) return false;
+  if (findClassChange(context.state, before.spec, appEntry.app.spec) !== undefined) return false;
   if (requester === undefined && context.findRollbackRisk(before) !== undefined) return false;
   const version = context.newVersion();
   const spec = context.state.routeOwners.withoutConflicts(toRollbackSpec(before.spec, appEntry.app.spec));

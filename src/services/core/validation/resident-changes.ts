@@ -80,7 +80,7 @@ export function validateResidentAppChange(
 }
 
 /** Compares each class that the change sets or removes with the volumes that the app has, or would take again. */
-function findClassChange(state: ServicesState, spec: AppSpec, before: AppSpec | undefined, remedy: string) {
+export function findClassChange(state: ServicesState, spec: AppSpec, before: AppSpec | undefined, remedy = MOVE_DATA) {
   const { reservations } = state;
   const former = persistentVolumesOf(before ?? {}).map(({ containerPath }) => containerPath);
   for (const { containerPath: name } of persistentVolumesOf(spec)) {
@@ -103,7 +103,8 @@ function networkVolumeOf({ networkVolumes }: Reservation, name: string) {
 function hasVolume({ inventory }: ServicesState, copy: Reservation, name: string): boolean {
   if (copy.releasedVolumes?.includes(name)) return false;
   if (networkVolumeOf(copy, name) !== undefined) return true;
-  const isRecorded = copy.formerVolumes?.includes(name) || copy.place.volumes?.some((one) => one.containerPath === name);
+  const isRecorded =
+    copy.formerVolumes?.includes(name) || copy.place.volumes?.some((one) => one.containerPath === name);
   // A volume whose CREATE is under way is not in the inventory yet.
   const entry = presenceOf(copy) === 'creating' ? undefined : inventory.of(copy);
   return entry?.contents.volumes.has(name) ?? isRecorded === true;

@@ -86,7 +86,12 @@ export function* findReleaseConflicts(
 }
 
 /** Returns the error for a definition that gives an existing volume another class. Undefined stands for no class. */
-export function describeClassChange(volume: string, actual: string | undefined, wanted: string | undefined, remedy: string) {
+export function describeClassChange(
+  volume: string,
+  actual: string | undefined,
+  wanted: string | undefined,
+  remedy: string,
+) {
   const cause =
     actual === undefined
       ? `cannot give the existing volume ${volume} the class ${wanted}, because its data is on an agent's disk: remove "class"`

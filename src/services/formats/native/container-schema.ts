@@ -57,6 +57,18 @@ export const build = fields({
 
 export const buildSchema = z.union([nonEmptyText, build]);
 
+/** The keys that a workload's volumes and a project's volumes both have. */
+export const volumeDataKeys = {
+  class: key(
+    nonEmptyText,
+    'Puts the volume on the network storage of this class, so that it follows its service to another agent. This key requires a `size` of at least 300M, and cannot change once the volume exists.',
+  ),
+  protect: key(
+    flag,
+    'With `true`, a service [starts only on the data that it last wrote](docs/reference/protected-volumes.md) in this volume, and never twice. That is the default with a `class`. `false` declares a cache, whose loss is not reported. This key requires `size` or `driver`. A change of it restarts nothing.',
+  ),
+};
+
 export const volume = fields({
   size: key(
     size,
@@ -67,10 +79,6 @@ export const volume = fields({
     'Names the volume. The default is the mount path, with each `/` replaced by `-`. In a pod, containers that use the same name share one volume. That shared volume is temporary unless it has a `size`.',
   ),
   disk: key(z.enum(['root', 'path', 'mount']), 'Selects the type of disk for a persistent volume.', 'root'),
-  class: key(
-    nonEmptyText,
-    'Puts the volume on the network storage of this class, so that it follows its instance to another agent. The volume needs a `size` of at least 300M, and is protected by default. Its class cannot change.',
-  ),
   host: key(
     text.startsWith('/', 'must be an absolute path on the agent'),
     "Mounts this path of the agent's file system in the container.",
@@ -87,10 +95,7 @@ export const volume = fields({
     'Mounts an empty file system that is held in memory. Its content counts against `mem`. The value is `true`, a size, or `{size, mode, uid, gid, exec}`. This key requires an image, and pods cannot use it.',
   ),
   read_only: key(flag, 'Mounts the volume read-only.', false),
-  protect: key(
-    flag,
-    'With `true`, the app [starts only on the data that it last wrote](docs/reference/protected-volumes.md) in this volume, and never twice. `false` declares a cache, whose loss is not reported. This key requires `size` or `driver`. A change of it restarts nothing.',
-  ),
+  ...volumeDataKeys,
 });
 
 export const portEntry = z.union(

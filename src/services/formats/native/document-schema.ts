@@ -22,6 +22,7 @@ import {
   type portEntry,
   serverKeys,
   volume,
+  volumeDataKeys,
 } from './container-schema.js';
 import { foreignSchemas } from './foreign-schemas.js';
 import {
@@ -388,19 +389,12 @@ const projectVolume = fields({
     'Selects the type of disk for the volume. This key requires `per_instance: true`.',
     'root',
   ),
-  class: key(
-    nonEmptyText,
-    'Puts the volume on the network storage of this class, so that it follows its services to another agent. The volume needs a `size` of at least 300M, and is protected by default. Its class cannot change.',
-  ),
   fill: key(flag, "Initializes a new volume with a copy of the image's files at the mount path.", true),
   rollback: key(
     z.literal('allow'),
     'Allows a rollback to an earlier image even after a newer image has written to the volume. Set this key if the format of the data is the same for every image, for example in a directory of uploaded files.',
   ),
-  protect: key(
-    flag,
-    'With `true`, a service [starts only on the data that it last wrote](docs/reference/protected-volumes.md) in this volume, and never twice. `false` declares a cache, whose loss is not reported. A change of this key restarts nothing.',
-  ),
+  ...volumeDataKeys,
 });
 
 const projectSecret = fields({

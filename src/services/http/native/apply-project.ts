@@ -182,7 +182,8 @@ function storedVolumesOf({ permissions, services: { view } }: ApiRequest, own?: 
   return view.allReservations().flatMap((one) => {
     const { appId, formerVolumes = [], isKept, networkVolumes, place, role, size = 0 } = one;
     if (needsUnreserve(one) || !hasCurrentData(one) || !permissions.maySeeRole(role)) return [];
-    if (appId.includes(':')) return { ...splitSharedVolume(appId.slice(1)), role, size: networkVolumes?.[0]?.size ?? size };
+    if (appId.includes(':'))
+      return { ...splitSharedVolume(appId.slice(1)), role, size: networkVolumes?.[0]?.size ?? size };
     const project = projectNameOf(appId) ?? '';
     if (!isKept && (own ?? view.projects.get(project))?.[0].steps[appId] === undefined) return [];
     // An agent that has left the cluster reports no volumes, but its data must not be hidden either.
