@@ -1,5 +1,11 @@
-// The volume capabilities that the plugin supports: XFS, on one node at a time.
+// The volume capabilities that the plugin supports: XFS, on one node at a time, in one zone.
 import { requireFields, StatusError } from './grpc.mjs';
+
+export const DEFAULT_ZONE = 'east';
+
+export function topologyOf(zone) {
+  return { segments: { zone } };
+}
 
 /** Returns why a capability is not supported, or undefined if it is. Throws if it is malformed. */
 export function findUnsupported(capability) {

@@ -3,7 +3,7 @@ import { execFile } from 'node:child_process';
 import { existsSync, mkdirSync, readFileSync, rmdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { dirname, isAbsolute, join } from 'node:path';
 import { isDeepStrictEqual, promisify } from 'node:util';
-import { requireSupported } from './capability.mjs';
+import { requireSupported, topologyOf } from './capability.mjs';
 import { isRunning, readJson, startServer, waitUntil } from './disks.mjs';
 import { requireFields, StatusError } from './grpc.mjs';
 
@@ -34,25 +34,27 @@ function isRepeated(record, path, args, verb) {
   return true;
 }
 
-/** @param {boolean} hasStaging Without staging, NodePublishVolume mounts the disk itself. */
-export function createNodeService(disks, nodeId, hasStaging) {
-  mkdirSync(disks.nodeDirectory(nodeId), { recursive: true });
+/** Without `hasStaging`, NodePublishVolume mounts the disk itself. Each handler also gets the call's switches. */
+export function createNodeService(disks, { hasStaging, maxVolumes, nodeId, zone }) {
+  disks.registerNode(nodeId, { zone, maxVolumes });
   /** Returns the path of a volume's file. The state is on disk, so that the plugin can restart. */
   const pathOf = (id, name) => join(disks.nodeDirectory(nodeId), `${encodeURIComponent(id)}.${name}`);
 
   /** Finds the disk by the node's attachment, as on a cloud, so a static volume needs no publish context. */
-  async function mountDisk(id, path, flags) {
+  async function mountDisk(id, path, flags, { mountsEmptyDisk }) {
     const attachment = disks.attachmentOf(id);
     if (attachment?.nodeId !== nodeId)
       throw new StatusError('FAILED_PRECONDITION', `the disk ${id} is not attached to ${nodeId}`);
     const file = pathOf(id, 'nbd');
     writeFileSync(file, '');
-    await startServer('nbdfuse', [file, attachment.url], pathOf(id, 'pid'));
+    const source = mountsEmptyDisk ? ['--command', 'nbdkit', '-s', 'memory', String(disks.sizeOf(id))] : [attachment.url];
+    await startServer('nbdfuse', [file, ...source], pathOf(id, 'pid'));
     let device;
     try {
       device = await run('losetup', '--find', '--show', file);
       await formatIfBlank(device);
-      await run('mount', '-t', 'xfs', '-o', ['defaults', ...flags].join(','), device, path);
+      // All nodes share a kernel, which would refuse a second XFS with the same UUID.
+      await run('mount', '-t', 'xfs', '-o', ['nouuid', ...flags].join(','), device, path);
     } catch (error) {
       if (device !== undefined) await run('losetup', '--detach', device);
       await disconnect(id);
@@ -77,22 +79,21 @@ export function createNodeService(disks, nodeId, hasStaging) {
   }
 
   const staging = {
-    async nodeStageVolume(request) {
+    async nodeStageVolume(request, switches) {
       requireFields(request, 'volume_id', 'staging_target_path', 'volume_capability');
       const { volume_id: id, staging_target_path: path, volume_capability: capability } = request;
       requireSupported(capability, 'FAILED_PRECONDITION');
       requireDirectory('staging_target_path', path);
       disks.requireDisk(id);
       if (isRepeated(readJson(pathOf(id, 'staged')), path, capability, 'staged')) return;
-      await mountDisk(id, path, capability.mount.mount_flags);
+      await mountDisk(id, path, capability.mount.mount_flags, switches);
       writeFileSync(pathOf(id, 'staged'), JSON.stringify({ path, args: capability }));
     },
 
     async nodeUnstageVolume(request) {
       requireFields(request, 'volume_id', 'staging_target_path');
       const { volume_id: id, staging_target_path: path } = request;
-      disks.requireDisk(id);
-      if (readJson(pathOf(id, 'staged'))?.path !== path) return;
+      if (readJson(pathOf(id, 'staged'))?.path !== path) return disks.requireDisk(id);
       if (existsSync(pathOf(id, 'published')))
         throw new StatusError('FAILED_PRECONDITION', 'the volume is still published');
       await unmount(path);
@@ -103,10 +104,21 @@ export function createNodeService(disks, nodeId, hasStaging) {
 
   return {
     ...(hasStaging ? staging : {}),
-    nodeGetInfo: () => ({ node_id: nodeId }),
-    nodeGetCapabilities: () => ({ capabilities: hasStaging ? [{ rpc: { type: 'STAGE_UNSTAGE_VOLUME' } }] : [] }),
+    nodeGetInfo: () => ({ node_id: nodeId, max_volumes_per_node: maxVolumes, accessible_topology: topologyOf(zone) }),
+    nodeGetCapabilities: () => ({
+      capabilities: ['EXPAND_VOLUME', ...(hasStaging ? ['STAGE_UNSTAGE_VOLUME'] : [])].map((type) => ({ rpc: { type } })),
+    }),
 
-    async nodePublishVolume(request) {
+    async nodeExpandVolume(request) {
+      requireFields(request, 'volume_id', 'volume_path');
+      const { volume_id: id, volume_path: path } = request;
+      if (!['staged', 'published'].some((name) => readJson(pathOf(id, name))?.path === path))
+        throw new StatusError('NOT_FOUND', `the disk ${id} is not mounted at ${path}`);
+      await run('xfs_growfs', path);
+      return { capacity_bytes: disks.sizeOf(id) };
+    },
+
+    async nodePublishVolume(request, switches) {
       requireFields(request, 'volume_id', 'target_path', 'volume_capability');
       const { volume_id: id, target_path: path, secrets: _secrets, ...args } = request;
       const { mount, access_mode: access } = request.volume_capability;
@@ -120,7 +132,7 @@ export function createNodeService(disks, nodeId, hasStaging) {
       mkdirSync(path, { recursive: true });
       try {
         if (hasStaging) await run('mount', '-o', `bind,${mode}`, request.staging_target_path, path);
-        else await mountDisk(id, path, [...mount.mount_flags, mode]);
+        else await mountDisk(id, path, [...mount.mount_flags, mode], switches);
       } catch (error) {
         rmdirSync(path);
         throw error;
@@ -131,8 +143,7 @@ export function createNodeService(disks, nodeId, hasStaging) {
     async nodeUnpublishVolume(request) {
       requireFields(request, 'volume_id', 'target_path');
       const { volume_id: id, target_path: path } = request;
-      disks.requireDisk(id);
-      if (readJson(pathOf(id, 'published'))?.path !== path) return;
+      if (readJson(pathOf(id, 'published'))?.path !== path) return disks.requireDisk(id);
       await unmount(path);
       if (existsSync(path)) rmdirSync(path);
       if (!hasStaging) await disconnect(id);
