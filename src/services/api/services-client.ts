@@ -17,7 +17,6 @@ import {
   type SchedulerConnectionOptions,
   type SchedulerRequest,
 } from './connection/scheduler-connection.js';
-import type { StorageClassRequest, StorageClassResource, StorageClassResponse } from './storage-classes.js';
 import { HttpNativeClient, NATIVE_API_PATH, type NativeClient, withFallback } from './native-client.js';
 import type { ProjectSummary } from './projects.js';
 import type {
@@ -37,6 +36,7 @@ import type {
   WorkloadNeeds,
 } from './reports.js';
 import type { SearchReport } from './search.js';
+import type { StorageClassRequest, StorageClassResource, StorageClassResponse } from './storage-classes.js';
 
 /** An event from the scheduler's event stream. `type` is a Marathon or mesoctl event name. */
 export interface ServicesStreamEvent {

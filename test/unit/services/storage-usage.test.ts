@@ -84,7 +84,9 @@ it.each<[string, Cluster, number | undefined]>([
 describe('a definition', () => {
   it('may reach the limit, and not exceed it', () => {
     expect(deploy({}, appOf({ size: 1000 }))).toBeUndefined();
-    expect(deploy({}, appOf({ size: 1001 }))).toContain('would use 1001M of storage class cloud, and its limit is 1000M');
+    expect(deploy({}, appOf({ size: 1001 }))).toContain(
+      'would use 1001M of storage class cloud, and its limit is 1000M',
+    );
   });
 
   it('needs a class that its team lists, unless its role has no team', () => {

@@ -84,7 +84,20 @@ const teamSchema = fields({
     .transform((text) => Number.parseFloat(text))
     .optional(),
 }).transform(
-  ({ ci, domains, driver_volumes, host_paths, kind: _, listen, members, name, quota, share, storage, ...policy }): Team => ({
+  ({
+    ci,
+    domains,
+    driver_volumes,
+    host_paths,
+    kind: _,
+    listen,
+    members,
+    name,
+    quota,
+    share,
+    storage,
+    ...policy
+  }): Team => ({
     ...{ name, members, domains, listen, share, storage },
     ci: ci?.flatMap(({ level, ...rule }) => (level === 'operate' ? rule : [])),
     deploy_ci: ci?.flatMap(({ level, ...rule }) => (level === 'deploy' ? rule : [])),

@@ -1,7 +1,7 @@
 /** Implements `storage set`, `list`, `show` and `delete`. */
 import { isNotFound, MesoError } from '../../../base/error.js';
 import { invalidFlagError } from '../../../base/flags/bad-flag.js';
-import { formatLocalDateTime, formatMegabytes } from '../../../base/text/format.js';
+import { formatMegabytes } from '../../../base/text/format.js';
 import type { StorageClassRequest, StorageClassResource } from '../../../services/api/storage-classes.js';
 import { detailFields, tableSection } from '../../../views/fields/details/details.js';
 import { type ConfirmOptions, confirm } from '../../shared/input/confirm.js';
@@ -10,13 +10,13 @@ import { formatJsonOrYaml, type OutputFormat } from '../../shared/output/output-
 import { formatTable } from '../../shared/output/table.js';
 import { type ServicesSession, send } from '../../shared/sessions/services-session.js';
 
-interface SetFlags extends Pick<StorageClassRequest, 'failover' | 'fs' | 'plugin'> {
+interface SetFlags extends Pick<StorageClassRequest, 'fs' | 'plugin'> {
   readonly parameter?: readonly string[] | undefined;
 }
 
 /** Throws BAD_INPUT for a malformed `--parameter`. The last mention of a parameter decides. */
 export function toStorageClassRequest(name: string, flags: SetFlags): StorageClassRequest {
-  const { failover, fs, parameter = [], plugin } = flags;
+  const { fs, parameter = [], plugin } = flags;
   const changes = new Map<string, string | undefined>();
   for (const text of parameter) {
     const at = text.indexOf('=');
@@ -28,16 +28,16 @@ export function toStorageClassRequest(name: string, flags: SetFlags): StorageCla
     [...changes].flatMap(([key, value]) => (value === undefined ? [] : [[key, value]])),
   );
   const remove_parameters = [...changes.keys()].filter((key) => changes.get(key) === undefined);
-  return { name, plugin, parameters, remove_parameters, fs, failover };
+  return { name, plugin, parameters, remove_parameters, fs };
 }
 
 export async function setStorageClass(request: StorageClassRequest, json: boolean, session: ServicesSession) {
   const { storage_class } = await call(session, (signal) => session.services.setStorageClass(request, signal));
-  const { failover, fs, name, plugin } = storage_class;
+  const { fs, name, plugin } = storage_class;
   await session.console.print(
     json
       ? await formatJsonOrYaml('json', storage_class)
-      : `Stored storage class ${name}: plugin ${plugin}, ${fs}, ${failover} failover\n`,
+      : `Stored storage class ${name}: plugin ${plugin}, file system ${fs}\n`,
   );
 }
 
@@ -47,11 +47,8 @@ export async function listStorageClasses(format: OutputFormat, session: Services
   if (format === 'json' || format === 'yaml') return console.print(await formatJsonOrYaml(format, classes));
   if (classes.length === 0)
     return console.printMessage('No storage classes that you may use. Try: mesoctl storage set NAME --plugin PLUGIN');
-  const heads = ['NAME', 'PLUGIN', 'FS', 'FAILOVER', ...['VOLUMES', 'SIZE'].map(rightAligned)];
-  const rows = classes.map(({ failover, fs, name, plugin, size_mb, volumes }) => [
-    ...[name, plugin, fs, failover],
-    ...[String(volumes), formatMegabytes(size_mb)],
-  ]);
+  const heads = ['NAME', 'PLUGIN', 'FS', rightAligned('VOLUMES'), rightAligned('SIZE')];
+  const rows = classes.map((one) => [one.name, one.plugin, one.fs, String(one.volumes), formatMegabytes(one.size_mb)]);
   const lines = format === 'name' ? classes.map(({ name }) => name) : formatTable(heads, rows);
   return console.print(`${lines.join('\n')}\n`);
 }
@@ -63,13 +60,10 @@ export async function showStorageClass(name: string, format: OutputFormat, sessi
 }
 
 function formatClass(resource: StorageClassResource, now: number): string {
-  const { failover, fs, name, parameters = {}, plugin, size_mb, teams, test, volumes } = resource;
-  const testedAt = test && formatLocalDateTime(Date.parse(test.time) / 1000);
+  const { fs, name, parameters = {}, plugin, size_mb, teams, volumes } = resource;
   const fields = detailFields([
     ['Plugin', plugin],
     ['File system', fs],
-    ['Failover', failover],
-    ['Fencing', test ? `${test.fences ? 'yes' : 'no'}, tested ${testedAt}` : 'not tested'],
     ['Volumes', String(volumes)],
     ['Size', formatMegabytes(size_mb)],
   ]);
@@ -93,8 +87,9 @@ export async function deleteStorageClass(
 ): Promise<number> {
   const { cluster, console, services } = session;
   const { plugin } = await call(session, (signal) => services.storageClass(name, signal));
-  const items = [`its parameters for ${plugin}, and the result of its test`];
-  if (!(await confirm({ text: `Delete the storage class ${name}?`, items, hasDryRun: false }, flags, cluster))) return 1;
+  const items = [`its parameters for ${plugin}`];
+  if (!(await confirm({ text: `Delete the storage class ${name}?`, items, hasDryRun: false }, flags, cluster)))
+    return 1;
   const { storage_class } = await call(session, (signal) => services.deleteStorageClass(name, signal));
   await console.print(flags.json ? await formatJsonOrYaml('json', storage_class) : `Deleted storage class ${name}\n`);
   return 0;
@@ -106,7 +101,10 @@ function call<T>(session: ServicesSession, request: (signal: AbortSignal) => Pro
     request(signal).catch(async (error: unknown) => {
       if (!isNotFound(error) || (await session.services.native.info(signal)).features.includes('storage-classes'))
         throw error;
-      throw new MesoError('REFUSED', 'cannot use storage classes: the scheduler is older than 0.5.0. Upgrade the masters');
+      throw new MesoError(
+        'REFUSED',
+        'cannot use storage classes: the scheduler is older than 0.5.0. Upgrade the masters',
+      );
     }),
   );
 }

@@ -4,8 +4,7 @@ import { sh } from '../../../base/text/shell-word.js';
 import { teamOf } from '../../../security/rules/teams.js';
 import type { StorageClassRequest, StorageClassResource, StorageClassResponse } from '../../api/storage-classes.js';
 import { measureTeamStorage, storageLimitOf } from '../../core/state/storage-usage.js';
-import { refuseUntestedFailover } from '../../core/storage/classes.js';
-import { hasSameSettings, type StorageClass } from '../../records/storage-classes.js';
+import type { StorageClass } from '../../records/storage-classes.js';
 import type { ApiRequest } from '../api-request.js';
 import { jsonReply, type Reply } from '../reply.js';
 import { pageReply } from './pages.js';
@@ -50,9 +49,9 @@ function changeClass(request: ApiRequest, name: string, settings: StorageClassRe
   );
 }
 
-/** Returns the class with the given settings replaced. Throws BAD_INPUT or REFUSED if the result is invalid. */
+/** Returns the class with the given settings replaced. Throws BAD_INPUT if the result is invalid. */
 function applySettings(settings: StorageClassRequest, before: StorageClass | null): StorageClass {
-  const { failover, fs, name, parameters: added = {}, plugin = before?.plugin, remove_parameters = [] } = settings;
+  const { fs, name, parameters: added = {}, plugin = before?.plugin, remove_parameters = [] } = settings;
   const invalid = (why: string, ...suggestions: string[]) =>
     new MesoError('BAD_INPUT', `cannot store storage class ${name}: ${why}`, { suggestions });
   if (plugin === undefined)
@@ -64,12 +63,7 @@ function applySettings(settings: StorageClassRequest, before: StorageClass | nul
   const bytes = Buffer.byteLength(Object.entries(parameters).flat().join(''));
   if (bytes > MAX_PARAMETER_BYTES)
     throw invalid(`its parameters have ${bytes} bytes, and CSI allows ${MAX_PARAMETER_BYTES}. Remove or shorten some`);
-  const fsType = fs ?? before?.fsType ?? 'xfs';
-  const wanted = { name, plugin, parameters, fsType, failover: failover ?? before?.failover ?? 'manual' };
-  // The core would reset the failover with a warning, which is wrong for a request that asks for `auto` explicitly.
-  const refusal = failover && before && !hasSameSettings(before, wanted) && refuseUntestedFailover(wanted);
-  if (refusal) throw new MesoError('REFUSED', refusal.message);
-  return wanted;
+  return { name, plugin, parameters, fsType: fs ?? before?.fsType ?? 'xfs' };
 }
 
 function requireClass(request: ApiRequest, name: string): StorageClass {
@@ -85,10 +79,10 @@ function mayUse({ permissions: { caller }, services: { view } }: ApiRequest, nam
 }
 
 function toResource({ permissions, services: { view } }: ApiRequest, storageClass: StorageClass): StorageClassResource {
-  const { failover, fsType, name, parameters, plugin, test } = storageClass;
+  const { fsType, name, parameters, plugin } = storageClass;
   const volumes = view
-    .allReservations()
-    .flatMap(({ networkVolumes, role }) => (networkVolumes && permissions.maySeeRole(role) ? networkVolumes : []))
+    .networkReservations()
+    .flatMap(({ networkVolumes = [], role }) => (permissions.maySeeRole(role) ? networkVolumes : []))
     .filter(({ className }) => className === name);
   const used = measureTeamStorage(view, name);
   const teams = [...view.teams.values()]
@@ -99,8 +93,6 @@ function toResource({ permissions, services: { view } }: ApiRequest, storageClas
     plugin,
     parameters: permissions.isAdmin ? parameters : undefined,
     fs: fsType,
-    failover,
-    test: test && { time: new Date(test.at).toISOString(), fences: test.fences },
     volumes: volumes.length,
     size_mb: volumes.reduce((sum, { size }) => sum + size, 0),
     teams: teams.sort((a, b) => (a.name < b.name ? -1 : 1)),

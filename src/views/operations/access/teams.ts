@@ -156,7 +156,14 @@ export async function checkWorkloads(
 ): Promise<void> {
   const after = withTeams(before, teams);
   const keepsGrants = ({ name }: Team) =>
-    hasSame(before.get(name), after.get(name), (document) => ({ ...document, ci: 0, members: 0, quota: 0, share: 0, storage: 0 }));
+    hasSame(before.get(name), after.get(name), (document) => ({
+      ...document,
+      ci: 0,
+      members: 0,
+      quota: 0,
+      share: 0,
+      storage: 0,
+    }));
   if (teams.every(keepsGrants)) return;
   const users = listNewViolations(await readFrameworkUsers(session), before, after);
   if (users.length > 0)

@@ -1,5 +1,6 @@
 /** Storage classes through the commands, the native API and the core. */
 import { expect, it, vi } from 'vitest';
+import { MesoError } from '../../../../src/base/error.js';
 import {
   deleteStorageClass,
   listStorageClasses,
@@ -7,7 +8,6 @@ import {
   showStorageClass,
   toStorageClassRequest,
 } from '../../../../src/cli/workloads/storage/storage-classes.js';
-import { MesoError } from '../../../../src/base/error.js';
 import { ServicesClient } from '../../../../src/services/api/services-client.js';
 import type { StorageClass } from '../../../../src/services/records/storage-classes.js';
 import { RecordCodec } from '../../../../src/services/store/record-codec.js';
@@ -21,27 +21,24 @@ async function start() {
   const port = await startNativePort();
   const set = (settings: object) => port.ask('POST', 'storage-classes', { name: 'cloud', ...settings });
   const stored = () => port.machine.view.storageClasses.get('cloud') as StorageClass;
-  const recordTest = (fences: boolean, tested = stored()) =>
-    port.dispatcher.submitChange(
-      { type: 'storage-class', name: 'cloud', storageClass: { ...tested, test: { at: 1, fences } }, isTestResult: true },
-      {},
-    );
   const setLimits = (storage: Record<string, number>) => {
     const teams = [ROLE, 'other'].map((name) => ({ name, policy: {}, storage: name === ROLE ? storage : {} }));
     port.world.post({ kind: 'teams', teams: new Map(teams.map((team) => [team.name, team])) });
     port.world.settle();
   };
   expect((await set(CLOUD)).status).toBe(200);
-  return { ...port, recordTest, set, setLimits, stored };
+  return { ...port, set, setLimits, stored };
 }
 
 it('changes only the given settings, and stores the class', async () => {
   const { audit, set, stored, world } = await start();
   await set({ parameters: { iops: '9' }, remove_parameters: ['zone'] });
-  const storageClass = { ...CLOUD, parameters: { type: 'ssd', iops: '9' }, fsType: 'xfs', failover: 'manual' };
+  const storageClass = { ...CLOUD, parameters: { type: 'ssd', iops: '9' }, fsType: 'xfs' };
   expect(stored()).toEqual(storageClass);
   expect([...world.stored.values()]).toContainEqual({ kind: 'storage-class', storageClass });
-  expect(audit).toContainEqual(expect.objectContaining({ action: 'POST /mesoctl/v2/storage-classes', object: 'cloud' }));
+  expect(audit).toContainEqual(
+    expect.objectContaining({ action: 'POST /mesoctl/v2/storage-classes', object: 'cloud' }),
+  );
   const record = { kind: 'storage-class', storageClass: stored() } as const;
   const keys = new RecordCodec().encode([{ type: 'persist', kind: 'put', record }]);
   expect([...keys.keys()]).toEqual(['storage-class/cloud']);
@@ -56,37 +53,10 @@ it.each([
   [{ fs: 'xfs -f' }, 'name of a file system'],
   [{ parameters: { 'a b': '' } }, 'name of a parameter'],
   [{ parameters: { a: 'x'.repeat(4084) } }, '4097 bytes'],
-  [{ test: { fences: true } }, 'test'],
+  [{ typo: true }, 'typo'],
 ])('rejects the invalid setting %#', async (settings, text) => {
   expect(await (await start()).set(settings)).toMatchObject({ status: 422, text: expect.stringContaining(text) });
 });
-
-it('allows automatic failover only while a test of the current settings has found fencing', async () => {
-  const { recordTest, set, stored } = await start();
-  const refused = { status: 409, text: expect.stringContaining('mesoctl storage test') };
-  expect(await set({ failover: 'auto' })).toMatchObject(refused);
-  expect(await set({ ...CLOUD, name: 'new', failover: 'auto' })).toMatchObject(refused);
-  await recordTest(true);
-  expect((await set({ failover: 'auto' })).json.storage_class).toMatchObject({ failover: 'auto' });
-  expect(await set({ failover: 'auto', fs: 'ext4' })).toMatchObject(refused);
-  expect(await recordTest(false)).toMatchObject({ warnings: [expect.stringContaining('manual again')] });
-  expect(await set({ failover: 'auto' })).toMatchObject(refused);
-  expect(stored().failover).toBe('manual');
-});
-
-it.each([{ plugin: 'other' }, { parameters: { type: 'hdd' } }, { fs: 'ext4' }])(
-  'the change %j resets the test and the failover, and invalidates a running test',
-  async (settings) => {
-    const { recordTest, set, stored } = await start();
-    await recordTest(true);
-    await set({ failover: 'auto' });
-    const tested = stored();
-    expect((await set(CLOUD)).json).toMatchObject({ storage_class: { failover: 'auto' }, warnings: [] });
-    expect((await set(settings)).json.warnings).toEqual([{ message: expect.stringContaining('manual again') }]);
-    expect(await recordTest(true, tested)).toMatchObject({ type: 'refused' });
-    expect([stored().failover, stored().test]).toEqual(['manual', undefined]);
-  },
-);
 
 it('does not apply a change that was computed from an outdated class', async () => {
   const { dispatcher, stored } = await start();
