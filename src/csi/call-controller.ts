@@ -11,7 +11,7 @@ import {
   MAX_PLUGIN_MAP_CHARS,
   MAX_PROVIDER_ID_CHARS,
 } from '../wire/validation/mount-requests.js';
-import { CsiConnectError, CsiError, callCsiPlugin, probeCsiPlugin, sanitizeCsiText } from './call-plugin.js';
+import { CsiConnectError, CsiError, callCsiPlugin, sanitizeCsiText } from './call-plugin.js';
 import * as csi from './controller-methods.js';
 import type { CsiMethod } from './methods.js';
 import { type CsiController, readCsiPluginConfig } from './plugin-config.js';
@@ -90,7 +90,8 @@ const FIXES: Readonly<Partial<Record<ControllerCall['type'], Fixes>>> = {
 
 /** Reads the plugin's file and capabilities, and makes the call. Never rejects. */
 export async function callController(call: ControllerCall, options: ControllerCallOptions): Promise<ControllerResult> {
-  const { mayChange, signal } = options;
+  const { hostname, mayChange, signal } = options;
+  const prefix = `CSI plugin ${call.plugin} on master ${hostname}: `;
   let failureType: 'rejected' | 'unknown' | 'unsent' = 'unsent';
   try {
     const plugin = await findController(call.plugin, options);
@@ -105,21 +106,9 @@ export async function callController(call: ControllerCall, options: ControllerCa
       });
     };
     const result = await perform(call, { ...(await readCapabilities(plugin, signal)), send });
-    return result.type === 'done' ? result : { ...result, message: describe(call.plugin, options, result.message) };
+    return result.type === 'done' ? result : { ...result, message: prefix + result.message };
   } catch (error) {
-    return { type: failureType, message: describe(call.plugin, options, explain(error, FIXES[call.type])) };
-  }
-}
-
-/** Returns why this master could not create volumes with the plugin, or undefined if it could. */
-export async function checkController(type: string, host: ControllerHost): Promise<string | undefined> {
-  try {
-    const plugin = await findController(type, host);
-    if (!(await probeCsiPlugin(plugin, QUERY_TIMEOUT_MS))) throw new CsiError('the plugin is not ready', CHECK_LOG);
-    const { has } = await readCapabilities(plugin);
-    return has('CREATE_DELETE_VOLUME') ? undefined : describe(type, host, lacks('CREATE_DELETE_VOLUME').message);
-  } catch (error) {
-    return describe(type, host, explain(error));
+    return { type: failureType, message: prefix + explain(error, FIXES[call.type]) };
   }
 }
 
@@ -269,8 +258,4 @@ function explain(error: unknown, fixes: Fixes = {}): string {
   if (error instanceof CsiConnectError) return `${error.message}. Every master needs the plugin`;
   if (!(error instanceof CsiError) || error.finalCode === undefined) return getErrorMessage(error);
   return `${error.reason}. ${fixes[error.finalCode] ?? COMMON_FIXES[error.finalCode] ?? CHECK_LOG}`;
-}
-
-function describe(plugin: string, { hostname }: ControllerHost, message: string): string {
-  return `CSI plugin ${plugin} on master ${hostname}: ${message}`;
 }

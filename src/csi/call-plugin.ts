@@ -4,7 +4,7 @@ import { isRejection } from '../base/rejection.js';
 import { replaceControlChars } from '../base/text/sanitize.js';
 import { callGrpc, type GrpcErrorCode, type GrpcResult } from '../net/grpc.js';
 import { decodeProtobuf, encodeProtobuf } from '../wire/codec.js';
-import { type CsiMethod, type CsiVolumeFields, Probe } from './methods.js';
+import type { CsiMethod, CsiVolumeFields } from './methods.js';
 import { type CsiController, type CsiPlugin, readCsiSecrets } from './plugin-config.js';
 
 const CALL_TIMEOUT_MS = 120_000;
@@ -72,14 +72,6 @@ export async function callCsiPlugin<Request extends object, Response extends obj
   const response = decodeProtobuf(method.response, result.body);
   if (isRejection(response)) throw new CsiError(`${method.name} returned an invalid message`, CHECK_LOG);
   return response;
-}
-
-/** Returns whether the plugin is ready. Throws like `callCsiPlugin`, also for an invalid `secrets_file`. */
-export async function probeCsiPlugin(plugin: CsiController | CsiPlugin, timeoutMs: number): Promise<boolean> {
-  await readCsiSecrets(plugin);
-  const { ready } = await callCsiPlugin(plugin, Probe, {}, timeoutMs);
-  // A plugin that omits the field is ready.
-  return ready === undefined || ready.value === true;
 }
 
 function socketOf(plugin: CsiController | CsiPlugin): string {

@@ -16,7 +16,7 @@ export default class VolumeAdopt extends BaseCommand {
   static override helpExtras = {
     next: 'mesoctl app scale APP 1',
     exits:
-      '1 confirmation did not match · 2 cannot prompt for confirmation · 3 no such volume, or ambiguous · 6 in use, without a class, or the mount failed · 7 not mounted in time',
+      '1 confirmation did not match · 2 cannot prompt for confirmation · 3 no such volume, or ambiguous · 4 admin required · 6 in use, without a class, or the mount failed · 7 not mounted in time',
   };
   static override changes = true as const;
   static override baseFlags = servicesFlags;

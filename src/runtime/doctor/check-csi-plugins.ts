@@ -1,9 +1,9 @@
 /** Checks the plugin files of a directory, and calls each plugin as an agent or a master would. */
 import { getErrorMessage } from '../../base/error.js';
 import { readCapabilities } from '../../csi/call-controller.js';
-import { CsiError, callCsiPlugin, probeCsiPlugin } from '../../csi/call-plugin.js';
-import { NodeGetCapabilities } from '../../csi/methods.js';
-import { type CsiController, type CsiPlugin, readCsiPluginConfig } from '../../csi/plugin-config.js';
+import { CsiError, callCsiPlugin } from '../../csi/call-plugin.js';
+import { NodeGetCapabilities, Probe } from '../../csi/methods.js';
+import { type CsiController, type CsiPlugin, readCsiPluginConfig, readCsiSecrets } from '../../csi/plugin-config.js';
 import type { DoctorRow } from './doctor-report.js';
 
 type PluginRow = Omit<DoctorRow, 'group'>;
@@ -27,7 +27,10 @@ async function checkPlugin(plugin: CsiController | CsiPlugin): Promise<PluginRow
   const isNode = 'nodeSocket' in plugin;
   const label = isNode ? plugin.type : `${plugin.type} (controller)`;
   try {
-    if (!(await probeCsiPlugin(plugin, TIMEOUT_MS)))
+    await readCsiSecrets(plugin);
+    const { ready } = await callCsiPlugin(plugin, Probe, {}, TIMEOUT_MS);
+    // A plugin that omits the field is ready.
+    if (ready !== undefined && ready.value !== true)
       return { name, state: 'warning', found: `${label} is not ready`, remedy: "wait, or check the plugin's log" };
     if (isNode) await callCsiPlugin(plugin, NodeGetCapabilities, {}, TIMEOUT_MS);
     else await readCapabilities(plugin, undefined, TIMEOUT_MS);

@@ -251,14 +251,13 @@ export const volumeResource = z
     storage_state: text(
       'The state of a volume with a class, such as `held` while it is mounted on its agent, or `stranded`.',
     ).optional(),
-    moving_to: text('The host to which a volume with a class is moving.').optional(),
   })
   .meta({ id: 'Volume', description: 'A persistent volume of one instance, or a copy of a shared volume.' });
 
-export const pageOf = <Item extends z.ZodType>(item: Item, noun: string) =>
+export const pageOf = <Item extends z.ZodType>(item: Item, noun: string, plural = `${noun.toLowerCase()}s`) =>
   z
     .object({ items: listOf(item, 'The items, in ascending order of their names or ids.'), next: next.optional() })
-    .meta({ id: `${noun}Page`, description: `A page of ${noun.toLowerCase()}s.` });
+    .meta({ id: `${noun}Page`, description: `A page of ${plural}.` });
 
 export const appPage = pageOf(appSummary, 'App');
 export const jobPage = pageOf(jobSummary, 'Job');

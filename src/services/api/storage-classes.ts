@@ -31,10 +31,7 @@ export const storageClassResource = z
   })
   .meta({ id: 'StorageClass', description: 'A kind of network storage.' });
 
-export const storageClassPage = pageOf(storageClassResource, 'StorageClass').meta({
-  id: 'StorageClassPage',
-  description: 'A page of storage classes.',
-});
+export const storageClassPage = pageOf(storageClassResource, 'StorageClass', 'storage classes');
 
 const name = z
   .string()

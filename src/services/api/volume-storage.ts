@@ -14,7 +14,6 @@ export interface VolumeStorage {
   /** Undefined until the provider has created the volume. */
   readonly providerId?: string | undefined;
   readonly state?: NetworkVolumeState | undefined;
-  readonly destination?: { readonly agentId: string; readonly host: string } | undefined;
   /** True from `volume adopt` until the first confirmed mount. */
   readonly isAdopted?: true | undefined;
   readonly failure?: NetworkVolumeFailure | undefined;
@@ -22,37 +21,14 @@ export interface VolumeStorage {
 
 export function toVolumeStorage(reservation: ReservationStatus, volume: NetworkVolume): VolumeStorage {
   const { className, failure, isAdopted, provider } = volume;
-  const { move } = reservation;
-  const destination = move && { agentId: move.agentId, host: move.host };
-  return {
-    className,
-    providerId: provider?.id,
-    state: networkStateOf(reservation, volume),
-    destination,
-    isAdopted,
-    failure,
-  };
+  return { className, providerId: provider?.id, state: networkStateOf(reservation, volume), isAdopted, failure };
 }
 
-/** Omits the parameters, contexts and node IDs of network volumes, which can hold addresses and credentials of the storage. */
+/** Keeps only what explains the state of network volumes. Their parameters and contexts can hold credentials. */
 export function withoutPluginData(reservation: ReservationStatus): ReservationStatus {
   const networkVolumes = reservation.networkVolumes?.map((volume): NetworkVolume => {
-    const { className, failedAgentIds, failure, fsType, id, isAdopted, name, plugin, size, step } = volume;
-    const provider = volume.provider && { ...volume.provider, context: undefined };
-    return {
-      name,
-      id,
-      className,
-      plugin,
-      parameters: {},
-      fsType,
-      size,
-      step,
-      provider,
-      isAdopted,
-      failedAgentIds,
-      failure,
-    };
+    const { className, failure, fsType, id, name, plugin, size, step } = volume;
+    return { name, id, className, plugin, parameters: {}, fsType, size, step, failure };
   });
   return networkVolumes === undefined ? reservation : { ...reservation, networkVolumes };
 }

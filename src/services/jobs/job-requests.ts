@@ -11,7 +11,7 @@ import {
   shareOf,
 } from '../../security/rules/shares.js';
 import { type Teams, teamOf } from '../../security/rules/teams.js';
-import { BACKUP_INIT_VARIABLE, BACKUP_SHRINK_VARIABLE } from '../../wire/backup-task.js';
+import { BACKUP_INIT_VARIABLE, BACKUP_PLAN_VARIABLE, BACKUP_SHRINK_VARIABLE } from '../../wire/backup-task.js';
 import { describeUnavailableSecret } from '../api/messages/secret-messages.js';
 import { jobIdInChange, specsInChanges } from '../core/protocol/job-change.js';
 import type { JobSchedulerContext } from '../core/protocol/job-hooks.js';
@@ -134,6 +134,10 @@ function protectBackupJobs(change: JobChange, { table }: JobRequestContext): Job
   const isBackup = (other: string) => isBackupJob(table.jobs.get(other)?.spec);
   if (change.type === 'put-job' && change.spec.dependencies?.some(isBackup))
     return refuse(422, `job "${id}" cannot depend on a backup job, which is replaced when its volumes move`);
+  // The scheduler parses that variable of a run, to find the volumes that it waits for.
+  const runEnv = change.type === 'run-job' ? { ...change.spec?.run.env, ...change.env } : {};
+  if (BACKUP_PLAN_VARIABLE in runEnv && !isBackup(id))
+    return refuse(422, `cannot start "${id}": the variable ${BACKUP_PLAN_VARIABLE} is reserved for backups. Remove it`);
   if (!isBackup(id) && !(change.type === 'put-job' && isBackupJob(change.spec))) return undefined;
   const isPlainRun =
     change.type === 'run-job' &&

@@ -174,16 +174,20 @@ export class RunTracker {
       else this.put(run, host);
   }
 
-  /** Re-evaluates the runs that need volumes. A waiting backup follows its job to the agent that has the volumes now. */
+  /** Re-evaluates the runs that need volumes. */
   volumesChanged(host: JobSchedulerContext): void {
     for (const run of [...this.#table.live()]) {
-      const { jobId, spec } = run;
-      const isWaitingBackup = run.state === 'waiting' && isBackupJob(spec);
-      const { constraints } = ((isWaitingBackup && this.#table.jobs.get(jobId)) || run).spec.run;
-      if (!isDeepEqual(constraints, spec.run.constraints))
-        this.put({ ...run, spec: { ...spec, run: { ...spec.run, constraints } } }, host);
-      else if (spec.run.sharedVolumes || isWaitingBackup) this.#updateQueue(run, host);
+      if (run.state === 'waiting' && isBackupJob(run.spec)) this.#followBackupJob(run, host);
+      else if (run.spec.run.sharedVolumes) this.#updateQueue(run, host);
     }
+  }
+
+  /** Gives a waiting backup the constraints of its job, which name the agent that has the volumes now. */
+  #followBackupJob(run: Run, host: JobSchedulerContext): void {
+    const { jobId, spec } = run;
+    const { constraints } = (this.#table.jobs.get(jobId) ?? run).spec.run;
+    if (isDeepEqual(constraints, spec.run.constraints)) this.#updateQueue(run, host);
+    else this.put({ ...run, spec: { ...spec, run: { ...spec.run, constraints } } }, host);
   }
 
   /** Re-evaluates the waiting runs. A run that has got its secrets now stops the runs that it replaces. */

@@ -224,12 +224,9 @@ export function toVolumeResource(report: VolumeReport): VolumeResource {
     size_mb: size,
     state,
     written_at,
-    ...(storage && {
-      storage_class: storage.className,
-      provider_id: storage.providerId,
-      storage_state: storage.state,
-      moving_to: storage.destination?.host,
-    }),
+    storage_class: storage?.className,
+    provider_id: storage?.providerId,
+    storage_state: storage?.state,
   };
 }
 

@@ -55,7 +55,7 @@ export const SEVERITIES = {
   'requests-degraded': 'waiting',
   /** New tasks cannot launch, because a secret is missing, forbidden or lost. */
   'secret-unavailable': 'waiting',
-  /** An operation on a volume with a class has failed for `GRACE_MS.volumeFailure`, or a mount has found the wrong data. */
+  /** An operation on a volume with a class keeps failing, its mount has found the wrong data, or it has nowhere to move. */
   'volume-failing': 'waiting',
   /** Connected agents report the same CSI node ID for one plugin, and get none of its volumes. */
   'duplicate-node-id': 'waiting',

@@ -17,8 +17,6 @@ const MAX_CALLS_PER_PLUGIN = 16;
 /** A call that takes longer no longer counts against the limit, so that hanging volumes do not block the others. */
 const SLOW_CALL_MS = 5_000;
 
-const loadClient = () => import('../../csi/call-controller.js');
-
 export class ControllerCalls {
   readonly #permits = new Map<string, Semaphore>();
 
@@ -35,11 +33,6 @@ export class ControllerCalls {
     if (!this.options.signal.aborted) this.options.post({ kind: 'controller-result', id, result });
   }
 
-  /** Returns why this master cannot use the plugin's controller, or undefined if it can. */
-  async check(plugin: string): Promise<string | undefined> {
-    return (await loadClient()).checkController(plugin, this.options);
-  }
-
   async #call(call: ControllerCall): Promise<ControllerResult> {
     const { lease, signal } = this.options;
     const permits = this.#permits.get(call.plugin) ?? new Semaphore(MAX_CALLS_PER_PLUGIN);
@@ -49,7 +42,8 @@ export class ControllerCalls {
     try {
       // A plugin cannot check the lease, as the masters do for every other change.
       const mayChange = async () => (await lease.confirm()) && !signal.aborted;
-      return await (await loadClient()).callController(call, { ...this.options, mayChange });
+      const { callController } = await import('../../csi/call-controller.js');
+      return await callController(call, { ...this.options, mayChange });
     } finally {
       clearTimeout(timer);
       release();

@@ -55,7 +55,6 @@ export interface RequestDispatcherOptions {
   /** Resolves an image tag to a digest through the agents. If undefined, images stay unpinned. */
   readonly resolveImage?: ActiveScheduler['resolveImage'] | undefined;
   readonly extendTask?: ActiveScheduler['extendTask'];
-  readonly checkController?: ActiveScheduler['checkController'];
   readonly ingresses?: ActiveScheduler['ingresses'];
   readonly admitIngress?: ActiveScheduler['admitIngress'] | undefined;
   post(event: ServicesEvent): void;
@@ -118,8 +117,6 @@ export class RequestDispatcher implements ActiveScheduler {
     this.#options.resolveImage?.(...request) ?? { outcome: 'FOUND' };
 
   readonly extendTask = async (taskId: string, seconds: number) => this.#options.extendTask?.(taskId, seconds);
-
-  readonly checkController = async (plugin: string) => this.#options.checkController?.(plugin);
 
   reportTraffic(report: TrafficReport, principal: string | undefined): void {
     this.#options.post({ kind: 'traffic', report, principal });

@@ -170,7 +170,6 @@ export async function runSchedulingTerm(
     records,
     listedRoles: () => framework.listedRoles,
     admitIngress: (address, role) => clients.admitIngress(address, role),
-    checkController: (plugin) => controllers.check(plugin),
     resolveImage: (...request) => images.resolve(...request),
     extendTask: (value, seconds) =>
       operator.resizeTask(

@@ -37,8 +37,6 @@ export interface ActiveScheduler {
   listSecrets(names: readonly string[]): Promise<readonly SecretInfo[]>;
   /** Asks agents about an image. Each `queue` has its own limit of concurrent calls. Never rejects. */
   resolveImage(call: ResolveImage, queue: string, signal: AbortSignal): Promise<ResolvedImage>;
-  /** Returns why this master cannot use a CSI plugin's controller, with the fix, or undefined if it can. */
-  checkController?(plugin: string): Promise<string | undefined>;
   /** Resolves once the task's agent has stored the higher time limit. Rejects with a MesoError. */
   extendTask?(taskId: string, seconds: number): Promise<unknown>;
   /** Resolves to true once everything decided so far is stored, or to false if this process stops scheduling first. */

@@ -5,14 +5,7 @@
 
 import { findSchedulerConnection, type ServicesLookupOptions } from '../../services/api/connection/find-client.js';
 import type { SchedulerConnectionOptions } from '../../services/api/connection/scheduler-connection.js';
-import type {
-  AppListPage,
-  AppReport,
-  JobReport,
-  ProblemsReport,
-  VolumeReport,
-  VolumesReport,
-} from '../../services/api/reports.js';
+import type { AppListPage, AppReport, JobReport, ProblemsReport, VolumesReport } from '../../services/api/reports.js';
 import { type RunMemberQuery, ServicesClient } from '../../services/api/services-client.js';
 import type { Run, RunMember } from '../../services/records/jobs.js';
 import type { ServiceProblem } from '../../services/records/problems.js';
@@ -67,7 +60,7 @@ class DisplayServicesClient extends ServicesClient {
 
   override async volumes(signal: AbortSignal): Promise<VolumesReport> {
     const report = await super.volumes(signal);
-    return { ...report, volumes: report.volumes.map((volume) => this.#nameVolume(volume)) };
+    return { ...report, volumes: report.volumes.map((volume) => this.#nameHost(volume)) };
   }
 
   override async problems(signal: AbortSignal): Promise<ProblemsReport | undefined> {
@@ -90,21 +83,12 @@ class DisplayServicesClient extends ServicesClient {
       problem: problem && this.#nameProblem(problem),
       lastFailure: lastFailure && this.#nameHost(lastFailure),
       events: events?.map((event) => ({ ...event, host: this.names.ofAddress(event.host ?? '') ?? event.host })),
-      reservations: reservations?.map((reservation) => ({
-        ...reservation,
-        place: this.#nameHost(reservation.place),
-        move: reservation.move && this.#nameHost(reservation.move),
-      })),
+      reservations: reservations?.map((reservation) => ({ ...reservation, place: this.#nameHost(reservation.place) })),
       instances: instances?.map((instance) => ({
         ...instance,
         place: instance.place && this.#nameHost(instance.place),
       })),
     };
-  }
-
-  #nameVolume({ storage, ...volume }: VolumeReport): VolumeReport {
-    const destination = storage?.destination && this.#nameHost(storage.destination);
-    return { ...this.#nameHost(volume), storage: storage && { ...storage, destination } };
   }
 
   #nameHost<T extends { readonly agentId?: string | undefined; readonly host: string }>(located: T): T & DisplayedHost {

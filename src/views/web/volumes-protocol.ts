@@ -1,4 +1,5 @@
 /** The part of the web UI protocol (`protocol.ts`) for volumes. Types only. */
+import type { VolumeStorage } from '../../services/api/volume-storage.js';
 import type { ListRow } from './operations-protocol.js';
 
 export interface VolumeListRow extends ListRow {
@@ -27,13 +28,7 @@ export interface VolumeListRow extends ListRow {
   /** True while the volume is a problem because it has the only record of some writes. */
   readonly isLeftBehind?: true | undefined;
   /** Set for a volume on network storage, which `host` holds. An orphan has no class or state. */
-  readonly storage?:
-    | {
-        readonly className: string | undefined;
-        readonly providerId: string | undefined;
-        readonly state: string | undefined;
-      }
-    | undefined;
+  readonly storage?: Pick<VolumeStorage, 'className' | 'providerId' | 'state'> | undefined;
   /** The confirmation prompt, which lists all volumes that are deleted together with this one. */
   readonly deletion: {
     readonly text: string;

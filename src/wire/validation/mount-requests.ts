@@ -1,7 +1,7 @@
 /** Validates the mount requests of a CREATE, and the values in them that come from a plugin. */
 import { fieldsOf, isJsonObject } from '../../base/json-object.js';
 import type * as mesos from '../gen/mesos.js';
-import type { MountRequest } from '../network-volumes.js';
+import { type MountRequest, STORAGE_CLASS_NAME, type StringMap } from '../network-volumes.js';
 
 /** These limits exceed CSI's 128 bytes for a string and 4 KiB for a map, as real plugins do. */
 export const MAX_PROVIDER_ID_CHARS = 1024;
@@ -13,7 +13,7 @@ export function isProviderId(value: unknown): value is string {
 }
 
 /** Whether the value is a map of strings whose JSON is small enough to store. */
-export function isPluginMap(value: unknown): boolean {
+export function isPluginMap(value: unknown): value is StringMap {
   return (
     isJsonObject(value) &&
     Object.values(value).every((entry) => typeof entry === 'string') &&
@@ -26,7 +26,7 @@ const isAmount = (value: unknown) => typeof value === 'number' && value >= 0 && 
 /** Other keys are allowed, because a later scheduler may add some. */
 const FIELD_RULES: Readonly<Record<keyof MountRequest, (value: unknown) => boolean>> = {
   id: (value) => typeof value === 'string',
-  plugin: (value) => typeof value === 'string' && /^[A-Za-z0-9][\w.-]{0,62}$/.test(value),
+  plugin: (value) => typeof value === 'string' && STORAGE_CLASS_NAME.test(value),
   providerId: isProviderId,
   fsType: (value) => typeof value === 'string' && /^[\w.+-]{0,64}$/.test(value),
   size: (value) => isAmount(value) && value !== 0,

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { deferred } from '../../../src/base/system/deferred.js';
 import { createSharedAbortController } from '../../../src/base/system/shared-signal.js';
-import { callController, checkController } from '../../../src/csi/call-controller.js';
+import { callController } from '../../../src/csi/call-controller.js';
 import * as methods from '../../../src/csi/controller-methods.js';
 import { checkCsiPlugins } from '../../../src/runtime/doctor/check-csi-plugins.js';
 import type { ServicesEvent } from '../../../src/services/core/protocol/protocol.js';
@@ -188,9 +188,8 @@ describe('a controller call', () => {
   ])('is unsent until the file with %j is corrected', async (fields, message) => {
     writePlugin(fields);
     expect(await call(CALLS.delete)).toEqual(failure('unsent', message));
-    expect(await checkController(plugin, host())).toContain(message);
     writePlugin();
-    expect([await call(CALLS.delete), await checkController(plugin, host())]).toEqual([{ type: 'done' }, undefined]);
+    expect(await call(CALLS.delete)).toEqual({ type: 'done' });
   });
 });
 

@@ -39,7 +39,7 @@ it('ends with the class, the provider ID and the storage state if a volume has a
   const records = JSON.parse(await list(rows, undefined, { json: true }));
   expect(schemaErrors('volume-list', records)).toEqual([]);
   expect(records.map((one: { storage?: object }) => one.storage)).toEqual([
-    { class: 'cloud', provider_id: 'vol-1', state: 'stranded', moving_to: null, error: null },
+    { class: 'cloud', provider_id: 'vol-1', state: 'stranded', error: null },
     undefined,
   ]);
 });

@@ -1,70 +1,38 @@
 /** Implements `agent show`: prints an agent's state and its resources by category and by role. */
 
 import { BYTES_PER_MB } from '../../../base/byte-units.js';
-import { MesoError } from '../../../base/error.js';
 import { sh } from '../../../base/text/shell-word.js';
 import { AGENT_QUERY_TIMEOUT_MS, createAgentClient } from '../../../client/agent-endpoint.js';
 import { DEFAULT_AGENT_PORT } from '../../../net/address.js';
-import { findServicesClient } from '../../../services/api/connection/find-client.js';
 import { fetchWorkingSetMb } from '../../../views/control/task-usage.js';
-import { agentDetails, networkVolumeSection } from '../../../views/fields/details/agent.js';
+import { agentDetails } from '../../../views/fields/details/agent.js';
 import {
   type AgentFindMatch,
   agentDetailRecord,
   agentRow,
   type StandaloneContainer,
 } from '../../../views/fields/entities/agent-detail.js';
-import { toVolumeRows, type VolumeRow } from '../../../views/fields/services/volume-rows.js';
-import { csiPluginsAmong } from '../../../wire/agent-features.js';
 import type * as agent from '../../../wire/gen/agent.js';
 import { formatDetails } from '../../shared/output/format-details.js';
 import { AGENT_REFERENCE_KIND } from '../../shared/sessions/resolve-reference.js';
 import type { ClusterSession } from '../../shared/sessions/session.js';
 import { type ShowFlags, type ShowOutput, showEntity } from './show-one.js';
 
-/** Short, because the scheduler may be down together with the agent. */
-const VOLUMES_TIMEOUT_MS = 2_000;
-
 export function showAgent(reference: string, flags: ShowFlags): Promise<void> {
   return showEntity(AGENT_REFERENCE_KIND, reference, flags, async (match, { now, session, signal }) => {
     const agent = match as AgentFindMatch;
-    const [local, volumes] = await Promise.all([
-      queryAgent(agent, session.client, signal),
-      fetchVolumes(agent, session, signal),
-    ]);
-    return describeAgent({ ...agent, ...local }, now, volumes);
+    return describeAgent({ ...agent, ...(await queryAgent(agent, session.client, signal)) }, now);
   });
 }
 
-export function describeAgent(match: AgentFindMatch, now: number, volumes: readonly VolumeRow[] = []): ShowOutput {
+export function describeAgent(match: AgentFindMatch, now: number): ShowOutput {
   const id = match.agent.agent_id.value;
   return {
     id,
     record: () => agentDetailRecord(match),
-    text: () => {
-      const details = agentDetails(agentRow(match.agent), match);
-      return formatDetails({ ...details, sections: [...details.sections, networkVolumeSection(id, volumes)] }, now);
-    },
+    text: () => formatDetails(agentDetails(agentRow(match.agent), match), now),
     next: [sh`mesoctl task list --filter host=${match.agent.hostname ?? id}`, 'mesoctl agent list'],
   };
-}
-
-/** Fetches the scheduler's volumes, if the agent may have some on network storage. The list is empty after an error. */
-async function fetchVolumes(
-  { agent: { features, state } }: AgentFindMatch,
-  session: ClusterSession,
-  signal: AbortSignal,
-): Promise<readonly VolumeRow[]> {
-  // The master does not know the plugins of an agent that is not registered.
-  if (csiPluginsAmong(features).length === 0 && state !== 'UNREACHABLE' && state !== 'RECOVERED') return [];
-  const deadline = AbortSignal.any([signal, AbortSignal.timeout(VOLUMES_TIMEOUT_MS)]);
-  try {
-    const report = await (await findServicesClient(session, deadline))?.volumes(deadline);
-    return toVolumeRows(report?.volumes ?? []);
-  } catch (error) {
-    if (error instanceof MesoError || deadline.aborted) return [];
-    throw error;
-  }
 }
 
 /** Fetches what the master does not know. A list is empty if the agent is slow or too old to report it. */

@@ -9,13 +9,12 @@ import { type DetailSection, tableSection, timeSpan } from '../../../views/field
 import { appEventToJson } from '../../../views/fields/services/app-events.js';
 import { findApp, instanceUuid } from '../../../views/fields/services/app-name.js';
 import { compareMembers } from '../../../views/fields/services/app-rows.js';
-import { listStorage, volumeState } from '../../../views/fields/services/app-volumes.js';
+import { volumeState } from '../../../views/fields/services/app-volumes.js';
 import { effectiveImageSemantics } from '../../../views/fields/services/image-fields.js';
 import { podContainersToJson } from '../../../views/fields/services/pod-containers.js';
 import { secretStatusToJson } from '../../../views/fields/services/secret-explanations.js';
 import { collectTaskWarnings } from '../../../views/fields/services/task-warnings.js';
 import { trafficToJson } from '../../../views/fields/services/traffic.js';
-import { storageToJson } from '../../../views/fields/services/volume-storage.js';
 import { formatDetails } from '../../shared/output/format-details.js';
 import { formatJsonOrYaml, type OutputFormat, resolveOutputFormat } from '../../shared/output/output-format.js';
 import { type ServicesSessionFlags, withServicesSession } from '../../shared/sessions/services-session.js';
@@ -78,7 +77,6 @@ export function appDetailsToJson(report: AppReport): Readonly<Record<string, unk
       agent: reservation.place.agentId,
       ids: (reservation.place.volumes ?? []).map(({ id }) => id),
       obstacle: reservation.obstacle ?? null,
-      ...(reservation.networkVolumes && { storage: listStorage(reservation).map(storageToJson) }),
     })),
     versions: withVersionNumbers(versions).map(({ by, number, version }) => ({
       version,

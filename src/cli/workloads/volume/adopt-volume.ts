@@ -31,9 +31,7 @@ export function adoptVolume(reference: string, flags: AdoptFlags): Promise<numbe
       throw new MesoError(
         'REFUSED',
         `cannot adopt a volume for ${row.reference}: only a volume with a class can be replaced`,
-        {
-          suggestions: ['mesoctl volume list'],
-        },
+        { suggestions: ['mesoctl volume list'] },
       );
     if (row.state === 'in-use') throw volumeInUseError(row);
     const replacedId = storage.providerId === providerId ? undefined : storage.providerId;

@@ -19,7 +19,6 @@ import {
   type VolumeRow,
   volumeToJson,
 } from '../../../views/fields/services/volume-rows.js';
-import { formatStorageState } from '../../../views/fields/services/volume-storage.js';
 import { NON_DESTRUCTIVE } from '../../../views/operations/deleted-names.js';
 import { AgentVolumes } from '../../../views/operations/volumes/agent-volumes.js';
 import { withUsedBytes } from '../../../views/operations/volumes/used-bytes.js';
@@ -145,7 +144,7 @@ function formatVolume(row: VolumeRow, { directory, error, size_bytes, used_by, u
     ['In use by', used_by],
     ['Class', row.storage?.className],
     ['Provider ID', row.storage?.providerId],
-    ['Storage', row.storage?.state && formatStorageState(row.storage)],
+    ['Storage', row.storage?.state],
     ['Error', row.reason ?? row.storage?.failure?.message],
     ['Agent', `${row.host} (${row.agentId})`],
     ['Directory', directory],

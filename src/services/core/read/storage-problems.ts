@@ -2,13 +2,17 @@
 
 import { groupBy } from '../../../base/group-by.js';
 import { sh } from '../../../base/text/shell-word.js';
-import { explainNetworkFailure, explainStranding } from '../../api/messages/network-volume-messages.js';
-import type { SchedulerAgent } from '../../placement/scheduler-agent.js';
+import {
+  explainMove,
+  explainNetworkFailure,
+  explainStranding,
+  type NetworkWait,
+  volumeReferenceOf,
+} from '../../api/messages/network-volume-messages.js';
 import type { App } from '../../records/apps.js';
 import { GRACE_MS } from '../../records/grace-periods.js';
-import { uuidOf } from '../../records/instance-id.js';
 import { SEVERITIES, type ServiceProblem } from '../../records/problems.js';
-import { type ReservationStatus, sharedVolumeIn } from '../../records/reservations.js';
+import type { ReservationStatus } from '../../records/reservations.js';
 import { sharedVolumesOf } from '../../spec/shared-volumes.js';
 import type { ServicesView } from '../model/view.js';
 
@@ -29,52 +33,50 @@ export function findAppNetworkProblem(view: ServicesView, { spec }: App, now: nu
 }
 
 function findProblem(view: ServicesView, copy: ReservationStatus, now: number): ServiceProblem | undefined {
-  const { appId, instanceId, isStranded, networkVolumes, place } = copy;
+  const { isStranded, moveObstacle, networkVolumes, place } = copy;
   if (networkVolumes === undefined) return undefined;
-  const failed = networkVolumes.find(
-    ({ failure }) => failure && (failure.fault === 'wrong-data' || now - failure.since >= GRACE_MS.volumeFailure),
-  );
-  const wait = isStranded ? explainStranding(copy) : explainNetworkFailure(copy, failed);
-  if (wait === undefined) return undefined;
-  const code = isStranded ? 'volume-stranded' : 'volume-failing';
-  return {
-    kind: 'volume',
-    id: sharedVolumeIn(copy) ? appId : `${appId}/${uuidOf(instanceId).slice(0, 8)}`,
-    code,
-    severity: SEVERITIES[code],
-    summary: isStranded ? `is stranded on ${place.host}` : `fails to ${failed?.failure?.operation}`,
-    cause: wait.cause,
-    since: (isStranded ? view.awaySinceOf(place.agentId) : failed?.failure?.since) ?? now,
-    agentId: place.agentId,
-    advice: wait.advice,
+  const toProblem = (code: ServiceProblem['code'], summary: string, wait: NetworkWait | undefined, since = now) => {
+    const subject = { kind: 'volume', id: `/${volumeReferenceOf(copy)}`, agentId: place.agentId } as const;
+    return { ...subject, code, severity: SEVERITIES[code], summary, cause: wait?.cause, since, advice: wait?.advice };
   };
+  if (isStranded) {
+    const since = view.awaySinceOf(place.agentId);
+    return toProblem('volume-stranded', `is stranded on ${place.host}`, explainStranding(copy), since);
+  }
+  for (const volume of networkVolumes) {
+    const { fault, operation, since = now } = volume.failure ?? {};
+    if (fault === 'wrong-data' || now - since >= GRACE_MS.volumeFailure)
+      return toProblem('volume-failing', `fails to ${operation}`, explainNetworkFailure(copy, volume), since);
+  }
+  // The service may still be running, so its verdict does not mention the move. A plan has warned of local data.
+  if (moveObstacle === undefined || moveObstacle.kind === 'local-data') return undefined;
+  return toProblem('volume-failing', 'cannot move', explainMove(copy));
 }
 
-/** Returns each group of connected agents that report the same node ID for one plugin. */
-export function findDuplicateNodes(agents: Iterable<SchedulerAgent>) {
-  const all = [];
-  for (const agent of agents)
-    if (agent.storage !== undefined && agent.isAway !== true)
-      for (const { nodeId, plugin } of agent.storage.nodes) all.push({ agent, nodeId, plugin });
-  return [...groupBy(all, ({ nodeId, plugin }) => JSON.stringify([plugin, nodeId])).values()]
-    .filter(({ length }) => length > 1)
-    .map((group) => ({ ...group[0], agents: group.map(({ agent }) => agent) }));
-}
-
+/** Returns a problem for each group of connected agents that report the same node ID for one plugin. */
 export function listDuplicateNodeProblems({ agents }: ServicesView, now: number): readonly ServiceProblem[] {
+  const nodes = [];
+  for (const agent of agents.values())
+    if (agent.storage !== undefined && agent.isAway !== true)
+      for (const { nodeId, plugin } of agent.storage.nodes) nodes.push({ agent, nodeId, plugin });
   const code = 'duplicate-node-id';
-  return findDuplicateNodes(agents.values()).map(({ agent, agents: group, nodeId, plugin }) => ({
-    kind: 'agent',
-    id: agent.host,
-    code,
-    severity: SEVERITIES[code],
-    summary: `shares its CSI node ID, and gets no volumes of ${plugin}`,
-    cause: `${group.map(({ host }) => host).join(' and ')} report the node ID ${JSON.stringify(nodeId)}, so the provider cannot tell them apart`,
-    since: now,
-    agentId: agent.id,
-    advice: {
-      text: 'Give the plugin a different node ID on each machine, and restart it and the agent. Only one agent of a machine can use a plugin.',
-      commands: group.map(({ host }) => sh`mesoctl agent show ${host}`),
-    },
-  }));
+  return [...groupBy(nodes, ({ nodeId, plugin }) => `${plugin} ${nodeId}`).values()].flatMap((group) => {
+    if (group.length === 1) return [];
+    const [{ agent, nodeId, plugin }] = group;
+    const hosts = group.map((one) => one.agent.host);
+    return {
+      kind: 'agent',
+      id: agent.host,
+      code,
+      severity: SEVERITIES[code],
+      summary: `shares its CSI node ID, and gets no volumes of ${plugin}`,
+      cause: `${hosts.join(' and ')} report the node ID ${JSON.stringify(nodeId)}, so the provider cannot tell them apart`,
+      since: now,
+      agentId: agent.id,
+      advice: {
+        text: 'Give the plugin a different node ID on each machine, and restart it and the agent. Only one agent of a machine can use a plugin.',
+        commands: hosts.map((host) => sh`mesoctl agent show ${host}`),
+      },
+    };
+  });
 }

@@ -19,7 +19,6 @@ import {
   toOrphanProblem,
 } from '../../core/read/problems.js';
 import { projectSummaryOf } from '../../core/read/project-reports.js';
-import { listDuplicateNodeProblems, listNetworkVolumeProblems } from '../../core/read/storage-problems.js';
 import { hasRolloutEnded } from '../../core/rollouts/rollouts.js';
 import { listProjects } from '../../core/state/projects.js';
 import type { App } from '../../records/apps.js';
@@ -63,15 +62,7 @@ export async function listProblems(request: ApiRequest): Promise<Reply> {
       jobs.push({ job, problem: findJobProblem(job, services.jobs, view.secrets, now, view) });
   });
   const orphans = view.orphans().filter((orphan) => permissions.maySee(orphan));
-  // A problem of network storage is listed for its volume, which several apps may share.
-  const ofApps = apps.map(({ ownProblem, problem }) =>
-    problem?.code === 'volume-stranded' || problem?.code === 'volume-failing' ? ownProblem : problem,
-  );
-  const found = [...orphans.map(toOrphanProblem), ...ofApps, ...jobs.map(({ problem }) => problem)].filter(
-    (one) => one !== undefined,
-  );
-  for (const { copy, problem } of listNetworkVolumeProblems(view, now))
-    if (permissions.maySee(specOf(view, copy) ?? copy)) found.push(problem);
+  const found = [...orphans.map(toOrphanProblem), ...[...apps, ...jobs].flatMap(({ problem }) => problem ?? [])];
   for (const volume of view.leftBehindVolumes())
     if (permissions.maySee(specOf(view, volume.copy) ?? volume.copy)) found.push(toLeftBehindProblem(volume));
   // Problems of projects and agents are opt-in, because clients of 0.2.0 cannot display them.
@@ -79,11 +70,7 @@ export async function listProblems(request: ApiRequest): Promise<Reply> {
     permissions.maySeeOwner(ownerOfRelease(latest)),
   );
   found.push(...projects.flatMap((project) => findProjectProblem(project, now) ?? []));
-  if (query.has('agents'))
-    found.push(
-      ...listAgentProblems(view, (owner) => permissions.maySee(owner)),
-      ...listDuplicateNodeProblems(view, now),
-    );
+  if (query.has('agents')) found.push(...listAgentProblems(view, (owner) => permissions.maySee(owner)));
   return jsonReply({
     total: found.length,
     problems: found.sort(compareProblems).slice(0, MAX_PROBLEMS),

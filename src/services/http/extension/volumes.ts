@@ -1,7 +1,12 @@
 /** The routes below `/mesoctl/v1/volumes`. Volume data never passes through the scheduler; clients transfer it with the agents. */
 
-import { isJsonObject } from '../../../base/json-object.js';
 import { isRejection } from '../../../base/rejection.js';
+import {
+  isPluginMap,
+  isProviderId,
+  MAX_PLUGIN_MAP_CHARS,
+  MAX_PROVIDER_ID_CHARS,
+} from '../../../wire/validation/mount-requests.js';
 import { parseMaxPause, readArchivedVersion } from '../../../wire/volume-transfer.js';
 import { describeLoss } from '../../api/messages/loss-messages.js';
 import type { VolumeReport, VolumesReport } from '../../api/reports.js';
@@ -26,9 +31,6 @@ import type { ApiRequest } from '../api-request.js';
 import { change } from '../change.js';
 import { forEachInTimeSlices } from '../in-slices.js';
 import { appNotFoundReply, ErrorReply, isErrorReply, jsonReply, type Reply } from '../reply.js';
-
-/** Both are stored with the reservation. CSI limits a map to 4 KiB. */
-const MAX_ADOPTION_CHARS = 8192;
 
 export async function listVolumes(request: ApiRequest): Promise<Reply> {
   const volumes = (await collectVolumes(request)).map((volume) => ({ ...volume, mounts: mountsOf(request, volume) }));
@@ -281,22 +283,18 @@ export async function adoptVolume(request: ApiRequest, instanceId: string): Prom
   const body = await request.readFields();
   if (isErrorReply(body)) return body;
   const { context, name, providerId } = body;
-  if (typeof name !== 'string' || typeof providerId !== 'string' || providerId === '')
-    return new ErrorReply(422, '"name" must be the name of a volume, and "providerId" its ID at the provider');
-  if (context !== undefined && !isStringMap(context))
-    return new ErrorReply(422, '"context" must be an object of strings');
-  if (JSON.stringify([providerId, context]).length > MAX_ADOPTION_CHARS)
-    return new ErrorReply(422, `"providerId" and "context" must not exceed ${MAX_ADOPTION_CHARS} characters together`);
+  if (typeof name !== 'string') return new ErrorReply(422, '"name" must be the name of a volume');
+  // The master applies the same rules to the mount request.
+  if (!isProviderId(providerId))
+    return new ErrorReply(422, `"providerId" must be up to ${MAX_PROVIDER_ID_CHARS} printable characters`);
+  if (context !== undefined && !isPluginMap(context))
+    return new ErrorReply(422, `"context" must be an object of strings, with up to ${MAX_PLUGIN_MAP_CHARS} characters`);
   return change(request, (view) => {
     const copy = view.allReservations().find((one) => one.instanceId === instanceId);
     if (copy === undefined || !request.permissions.maySee(specOf(view, copy) ?? copy))
       return new ErrorReply(404, `No app or project has the reservation ${instanceId}`);
     return { type: 'adopt-volume', appId: copy.appId, instanceId, name, providerId, context };
   });
-}
-
-function isStringMap(value: unknown): value is Readonly<Record<string, string>> {
-  return isJsonObject(value) && Object.values(value).every((one) => typeof one === 'string');
 }
 
 export function powerOffAgent(request: ApiRequest, agentId: string): Promise<Reply> {

@@ -8,8 +8,6 @@ import { agentAddress, attributesText } from '../entities/agent.js';
 import { type AgentFindMatch, agentAmountsByRole, capabilityNames } from '../entities/agent-detail.js';
 import { agentStateName } from '../health/health.js';
 import type { AgentRow } from '../rows.js';
-import type { VolumeRow } from '../services/volume-rows.js';
-import { storageColumns } from '../services/volume-storage.js';
 import {
   codeSpan,
   type DetailBar,
@@ -65,16 +63,6 @@ export function agentDetails(row: AgentRow, match: Omit<AgentFindMatch, 'agent'>
       tableSection('Standalone containers', ['ID', 'PID', 'Usage'], containers ?? []),
     ],
   };
-}
-
-/** Builds the table of the network volumes that an agent holds, or that are moving to it. */
-export function networkVolumeSection(agentId: string, all: readonly VolumeRow[]): DetailSection {
-  const own = all.flatMap(({ storage, ...row }) =>
-    storage && [row.agentId, storage.destination?.agentId].includes(agentId) ? { ...row, storage } : [],
-  );
-  const { cellsAt, headings } = storageColumns(own.map(({ storage }) => [storage]));
-  const rows = own.map(({ host, reference }, index) => [linkSpan('volumes', reference), host, ...cellsAt(index)]);
-  return tableSection('Network volumes', ['Volume', 'Holder', ...headings], rows);
 }
 
 function capacitySection({ agent, usage }: AgentRow): DetailSection {

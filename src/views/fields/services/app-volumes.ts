@@ -54,7 +54,7 @@ function volumeLink(reservation: Reservation): DetailValue {
   return linkSpan('volumes', `${workloadName(reservation.appId)}/${instance}${suffix}`, instance);
 }
 
-export function listStorage(reservation: Reservation) {
+function listStorage(reservation: Reservation) {
   return (reservation.networkVolumes ?? []).map((volume) => toVolumeStorage(reservation, volume));
 }
 

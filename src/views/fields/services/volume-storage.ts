@@ -3,11 +3,6 @@
 import type { VolumeStorage } from '../../../services/api/volume-storage.js';
 import type { DetailValue } from '../details/details.js';
 
-/** Returns the state, such as `releasing, moving to node-2`. */
-export function formatStorageState({ destination, state }: VolumeStorage = {}): string {
-  return `${state ?? '-'}${destination === undefined ? '' : `, moving to ${destination.host}`}`;
-}
-
 export function hasStorageProblem({ failure, state }: VolumeStorage = {}): boolean {
   return state === 'stranded' || failure !== undefined;
 }
@@ -18,7 +13,7 @@ export function storageColumns(rows: readonly (readonly VolumeStorage[])[]) {
   const join = (texts: readonly string[]) => [...new Set(texts)].join('; ') || '-';
   const cellsOf = (all: readonly VolumeStorage[]): readonly DetailValue[] => [
     join(all.map(({ className }) => className ?? '-')),
-    { text: join(all.map(formatStorageState)), severity: all.some(hasStorageProblem) ? 'bad' : 'normal' },
+    { text: join(all.map(({ state }) => state ?? '-')), severity: all.some(hasStorageProblem) ? 'bad' : 'normal' },
   ];
   return {
     headings: isShown ? ['Class', 'Storage'] : [],
@@ -26,12 +21,11 @@ export function storageColumns(rows: readonly (readonly VolumeStorage[])[]) {
   };
 }
 
-export function storageToJson({ className, destination, failure, providerId, state }: VolumeStorage): object {
+export function storageToJson({ className, failure, providerId, state }: VolumeStorage): object {
   return {
     class: className ?? null,
     provider_id: providerId ?? null,
     state: state ?? null,
-    moving_to: destination?.host ?? null,
     error: failure?.message ?? null,
   };
 }

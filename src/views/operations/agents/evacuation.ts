@@ -67,8 +67,8 @@ const MAX_WITHDRAWAL_MS = 60_000;
 const NOTHING_TO_MOVE: ReadonlySet<Agent['state']> = new Set(['DRAINING', 'DRAINED', 'UNREACHABLE']);
 
 /**
- * Reports what is going to move, and changes nothing. Returns undefined if the agent has no apps, jobs or network volumes. If they cannot
- * be moved, it reports a warning and returns `failed`, because a drain must also work without a scheduler.
+ * Reports what is going to move, and changes nothing. Returns undefined if the agent has no apps, jobs or network volumes.
+ * If they cannot be moved, it reports a warning and returns `failed`, because a drain must also work without a scheduler.
  */
 export async function planEvacuation(
   agent: Agent,

@@ -51,9 +51,7 @@ export async function findStrandedAgent(
     throw new MesoError(
       'AMBIGUOUS',
       `"${reference}" matches ${ids.length} agents with stranded volumes: ${ids.join(' · ')}.`,
-      {
-        suggestions: ['the full id'],
-      },
+      { suggestions: ['the full id'] },
     );
   try {
     const agent = await withinTimeout(session.timeoutMs, 'the agent', (signal) =>

@@ -145,8 +145,6 @@ async function handOverToApp(
     messages.push(
       `The old data stays ${replaced.storage ? 'at the provider' : `on ${replaced.host}`} until you run: ${sh`mesoctl volume delete ${instanceReference(replaced)}`}`,
     );
-  if (replaced?.storage?.state === 'held')
-    messages.push('A volume with a class needs no copy to move: "mesoctl agent drain" moves it with its service.');
   return { row: (await readRows()).find(({ id }) => id === row.id) ?? row, messages };
 }
 

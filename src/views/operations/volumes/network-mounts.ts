@@ -5,10 +5,9 @@ import { pause } from '../../../base/system/pause.js';
 import { formatElapsedMs } from '../../../base/text/format.js';
 import { sh } from '../../../base/text/shell-word.js';
 import type { VolumeRow } from '../../fields/services/volume-rows.js';
-import { formatStorageState } from '../../fields/services/volume-storage.js';
 
 const POLL_MS = 500;
-/** Allows for a detach, an attach and a mount, each of which a plugin may take two minutes for. */
+/** A plugin may take two minutes each for a detach, an attach and a mount. */
 const MOUNT_TIMEOUT_MS = 6 * 60_000;
 
 export function isUnmounted({ storage }: VolumeRow): boolean {
@@ -23,13 +22,10 @@ export function unmountedError({ agentId, host, reference, storage }: VolumeRow)
       { suggestions: [sh`mesoctl agent gone ${agentId} --powered-off`] },
     );
   const advice = storage?.failure?.message ?? 'Try again when its storage state is held';
-  return new MesoError(
-    'REFUSED',
-    `${reference} is not mounted on ${host} (${formatStorageState(storage)}). ${advice}`,
-    {
-      suggestions: [sh`mesoctl volume show ${reference}`],
-    },
-  );
+  const suggestions = [sh`mesoctl volume show ${reference}`];
+  return new MesoError('REFUSED', `${reference} is not mounted on ${host} (${storage?.state}). ${advice}`, {
+    suggestions,
+  });
 }
 
 export function requireMounted(row: VolumeRow): void {
@@ -42,13 +38,12 @@ interface MountWait {
   /** The `since` of a failure that precedes the wait, and therefore does not end it. */
   readonly earlierFailureAt?: number | undefined;
   readonly signal?: AbortSignal;
-  readonly sleep?: typeof pause;
 }
 
 /** Reads volumes until none is pending, and returns them. Rejects if one fails or is stranded, and at the deadline. */
 export async function untilMounted(
   read: () => Promise<readonly VolumeRow[]>,
-  { earlierFailureAt, isPending = isUnmounted, signal, sleep = pause }: MountWait,
+  { earlierFailureAt, isPending = isUnmounted, signal }: MountWait,
 ): Promise<readonly VolumeRow[]> {
   for (let waitedMs = 0; ; waitedMs += POLL_MS) {
     const rows = await read();
@@ -63,10 +58,10 @@ export async function untilMounted(
     if (waitedMs >= MOUNT_TIMEOUT_MS)
       throw new MesoError(
         'TIMEOUT',
-        `${first.reference} was not mounted within ${formatElapsedMs(MOUNT_TIMEOUT_MS)} (${formatStorageState(first.storage)})`,
+        `${first.reference} was not mounted within ${formatElapsedMs(MOUNT_TIMEOUT_MS)} (${first.storage?.state})`,
         { suggestions: [sh`mesoctl volume show ${first.reference}`] },
       );
-    await sleep(POLL_MS, signal);
+    await pause(POLL_MS, signal);
     signal?.throwIfAborted();
   }
 }

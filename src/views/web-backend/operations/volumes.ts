@@ -10,7 +10,6 @@ import {
   toVolumeRows,
   type VolumeRow,
 } from '../../fields/services/volume-rows.js';
-import { formatStorageState } from '../../fields/services/volume-storage.js';
 import { AgentVolumes } from '../../operations/volumes/agent-volumes.js';
 import { sendDismissal } from '../../operations/volumes/dismissal.js';
 import { withUsedBytes } from '../../operations/volumes/used-bytes.js';
@@ -76,11 +75,7 @@ export function subscribeToVolumes(
         severity,
         size,
         state,
-        storage: storage && {
-          className: storage.className,
-          providerId: storage.providerId,
-          state: storage.state && formatStorageState(storage),
-        },
+        storage: storage && { className: storage.className, providerId: storage.providerId, state: storage.state },
         usedBy: mounts.map((mount) => workloadName(mount.appId)).join(' '),
         writtenAt,
       };

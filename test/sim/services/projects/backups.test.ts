@@ -215,6 +215,10 @@ it('lets no client change, copy or depend on a backup job', () => {
     expect(ask(change), JSON.stringify(change)).toMatchObject(refusal(409, 'cannot change the backup job'));
   const dependent = { ...plain, dependencies: [jobId] };
   expect(ask({ type: 'put-job', spec: dependent })).toMatchObject(refusal(422, 'cannot depend on a backup job'));
+  const env = { MESOCTL_BACKUP_PLAN: 'not JSON' };
+  ask({ type: 'put-job', spec: plain });
+  for (const fields of [{ env }, { spec: { ...plain, run: { ...plain.run, env } } }])
+    expect(ask({ type: 'run-job', jobId: plain.id, ...fields })).toMatchObject(refusal(422, 'reserved for backups'));
 });
 
 it('reports a refused backup job as a problem of its app, until the cause is removed', () => {

@@ -3,9 +3,7 @@ import { expect, it } from 'vitest';
 import type { AppReport } from '../../../../src/services/api/reports.js';
 import type { NetworkVolume } from '../../../../src/services/records/network-volumes.js';
 import type { ReservationStatus } from '../../../../src/services/records/reservations.js';
-import { networkVolumeSection } from '../../../../src/views/fields/details/agent.js';
 import { volumeSection } from '../../../../src/views/fields/services/app-volumes.js';
-import { toVolumeRows } from '../../../../src/views/fields/services/volume-rows.js';
 import { startPort } from './fixture.js';
 
 const INSTANCE = 'db.instance-00000000-0000-0000-0000-000000000001';
@@ -31,7 +29,7 @@ async function startWith(more: Partial<ReservationStatus> = {}) {
 }
 
 it.each<[Partial<ReservationStatus>, object]>([
-  [{ move: MOVE }, { storage_state: 'releasing', moving_to: 'a2' }],
+  [{ move: MOVE }, { storage_state: 'releasing' }],
   [{ isStranded: true }, { storage_state: 'stranded' }],
   [{ state: 'released' }, { state: 'deleting' }],
   [{ state: 'released', appId: '/shop:data', size: 2048 }, { state: 'deleting' }],
@@ -46,21 +44,15 @@ it.each(['v1/apps/db', 'v1/volumes', 'v2/volumes'])(
   'serves no parameters, contexts or node IDs at %s',
   async (path) => {
     const text = JSON.stringify(await (await startWith()).get(path));
-    expect(text).toContain('vol-1');
+    expect(text).toContain('cloud');
     expect(text).not.toContain('private');
   },
 );
 
-it('shows the class, the state and the destination for the app and for both agents', async () => {
-  const { get } = await startWith({ move: MOVE });
-  const rows = toVolumeRows((await get('v1/volumes')).volumes);
-  const shown = /"cloud".*"releasing, moving to a2"/;
-  expect(JSON.stringify(volumeSection((await get('v1/apps/db')) as AppReport))).toMatch(shown);
-  expect(['S1', 'S2', 'S3'].map((id) => shown.test(JSON.stringify(networkVolumeSection(id, rows))))).toEqual([
-    true,
-    true,
-    false,
-  ]);
+it('shows the class, the state and the destination for the app', async () => {
+  const { get } = await startWith({ move: { ...MOVE, isLeaving: true } });
+  const section = volumeSection((await get('v1/apps/db')) as AppReport);
+  expect(JSON.stringify(section)).toMatch(/to move it to a2".*"cloud".*"releasing"/);
 });
 
 it('adds no columns for an app with only local volumes', async () => {
@@ -89,7 +81,9 @@ it.each([
   { name: 1 },
   { context: { port: 1 } },
   { context: ['a'] },
-  { providerId: 'x'.repeat(9000) },
+  { providerId: 'x'.repeat(1025) },
+  { providerId: 'a\nb' },
+  { context: { share: 'x'.repeat(9000) } },
 ])('rejects an invalid adoption: %#', async (more) => {
   const { ask } = await startWith();
   const body = { name: 'data', providerId: 'vol-2', ...more };

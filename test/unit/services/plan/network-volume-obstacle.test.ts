@@ -142,6 +142,8 @@ describe('the problems of network storage', () => {
     ['volume-failing waiting fails to expand', failed('expand'), {}],
     ['volume-failing waiting fails to mount', failed('mount', { since: NOW, fault: 'wrong-data' }), {}],
     ['volume-failing waiting fails to delete', { step: 'deleting', ...failed('delete') }, { state: 'released' }],
+    ['volume-failing waiting cannot move', {}, stuck('no-agent')],
+    [undefined, {}, stuck('local-data')],
     ['volume-stranded bad is stranded on a1', failed('unmount'), STRANDED],
     ['volume-stranded bad is stranded on a1', {}, { ...STRANDED, state: 'released', obstacle: 'absent' }],
   ])('include %s', (expected, volume, more) => {
@@ -156,6 +158,12 @@ describe('the problems of network storage', () => {
       summary: 'has a volume that is stranded on a1',
       since: 7,
     });
+  });
+
+  it('name the zone in the report of a running app whose volume has nowhere to move', () => {
+    const app = spec({ volumeClasses: { data: 'cloud' } });
+    const view = viewOf(copy({}, stuck('no-agent', { topology: 'zone=b' })));
+    expect(findAppNetworkProblem(view, app as never, NOW)?.cause).toContain('in zone=b');
   });
 
   it.each([

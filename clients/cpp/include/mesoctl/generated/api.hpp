@@ -123,9 +123,9 @@ struct VolumeSpec {
   Box<std::variant<bool, std::string, VolumeTmpfsSpec>> tmpfs{};
   /// Mounts the volume read-only. The default is `false`.
   std::optional<bool> read_only{};
-  /// With `true`, the app starts only on the data that it last wrote in this volume, and never twice. `false` declares a cache, whose loss is not reported. This key requires `size` or `driver`. A change of it restarts nothing.
+  /// With `true`, a service starts only on the data that it last wrote in this volume, and never twice. That is the default with a `class`. `false` declares a cache, whose loss is not reported. This key requires `size` or `driver`. A change of it restarts nothing.
   std::optional<bool> protect{};
-  /// Puts the volume on the network storage of this class, so that it follows its instance to another agent. The volume needs a `size` of at least 300M, and is protected by default. Its class cannot change.
+  /// Puts the volume on the network storage of this class, so that it follows its service to another agent. This key requires a `size` of at least 300M, and cannot change once the volume exists.
   std::optional<std::string> class_{};
   Json extra{};  ///< The fields that this release does not know.
   [[nodiscard]] Json to_json() const;
@@ -756,9 +756,9 @@ struct ProjectVolumeSpec {
   std::optional<bool> fill{};
   /// Allows a rollback to an earlier image even after a newer image has written to the volume. Set this key if the format of the data is the same for every image, for example in a directory of uploaded files. Values: allow.
   std::optional<std::string> rollback{};
-  /// With `true`, a service starts only on the data that it last wrote in this volume, and never twice. `false` declares a cache, whose loss is not reported. A change of this key restarts nothing.
+  /// With `true`, a service starts only on the data that it last wrote in this volume, and never twice. That is the default with a `class`. `false` declares a cache, whose loss is not reported. This key requires `size` or `driver`. A change of it restarts nothing.
   std::optional<bool> protect{};
-  /// Puts the volume on the network storage of this class, so that it follows its services to another agent. The volume needs a `size` of at least 300M, and is protected by default. Its class cannot change.
+  /// Puts the volume on the network storage of this class, so that it follows its service to another agent. This key requires a `size` of at least 300M, and cannot change once the volume exists.
   std::optional<std::string> class_{};
   Json extra{};  ///< The fields that this release does not know.
   [[nodiscard]] Json to_json() const;
@@ -2068,6 +2068,77 @@ struct RunPage {
   static RunPage from_json(const Json& json);
 };
 
+struct SetStorageClassRequest {
+  /// The name of the class.
+  std::string name{};
+  /// The type of the CSI plugin. A new class needs it.
+  std::optional<std::string> plugin{};
+  /// The parameters to add or replace. A class may have 4 KiB of them.
+  Box<std::map<std::string, std::string>> parameters{};
+  /// The names of the parameters to remove.
+  Box<std::vector<std::string>> remove_parameters{};
+  /// The file system of new volumes. A new class defaults to `xfs`.
+  std::optional<std::string> fs{};
+  Json extra{};  ///< The fields that this release does not know.
+  [[nodiscard]] Json to_json() const;
+  static SetStorageClassRequest from_json(const Json& json);
+};
+
+/// A team's use of a storage class.
+struct TeamStorage {
+  /// The name of the team.
+  std::string name{};
+  /// The size of its volumes, and of those that its definitions still ask for, in MB.
+  double used_mb{};
+  /// Its limit, absent if it may no longer use the class, in MB.
+  std::optional<double> limit_mb{};
+  Json extra{};  ///< The fields that this release does not know.
+  [[nodiscard]] Json to_json() const;
+  static TeamStorage from_json(const Json& json);
+};
+
+/// A kind of network storage.
+struct StorageClass {
+  /// The name by which the key `class` of a volume selects it.
+  std::string name{};
+  /// The type of the CSI plugin.
+  std::string plugin{};
+  /// What the plugin gets for each new volume. Only administrators see it.
+  Box<std::map<std::string, std::string>> parameters{};
+  /// The file system of new volumes.
+  std::string fs{};
+  /// The number of its volumes in the roles that the caller may see.
+  std::int64_t volumes{};
+  /// The total size of those volumes, in MB.
+  double size_mb{};
+  /// The teams that use or may use it, as far as the caller may see them.
+  std::vector<TeamStorage> teams{};
+  Json extra{};  ///< The fields that this release does not know.
+  [[nodiscard]] Json to_json() const;
+  static StorageClass from_json(const Json& json);
+};
+
+/// A page of storage classes.
+struct StorageClassPage {
+  /// The items, in ascending order of their names or ids.
+  std::vector<StorageClass> items{};
+  /// The `after` of the next page. Absent on the last page. A page may be short although more follow.
+  std::optional<std::string> next{};
+  Json extra{};  ///< The fields that this release does not know.
+  [[nodiscard]] Json to_json() const;
+  static StorageClassPage from_json(const Json& json);
+};
+
+/// The class that a request stored or deleted.
+struct StorageClassResponse {
+  StorageClass storage_class{};
+  /// Warnings about a part of a document, which have a path, and about the request as a whole.
+  std::vector<Warning> warnings{};
+  Json extra{};  ///< The fields that this release does not know.
+  [[nodiscard]] Json to_json() const;
+  static StorageClassResponse from_json(const Json& json);
+};
+
 /// What the client attaches to. The default of `lease` is then two minutes.
 struct SubmitRunRequestInteractive {
   static constexpr auto kStdin = "stdin";
@@ -2179,8 +2250,6 @@ struct Volume {
   std::optional<std::string> provider_id{};
   /// The state of a volume with a class, such as `held` while it is mounted on its agent, or `stranded`.
   std::optional<std::string> storage_state{};
-  /// The host to which a volume with a class is moving.
-  std::optional<std::string> moving_to{};
   Json extra{};  ///< The fields that this release does not know.
   [[nodiscard]] Json to_json() const;
   static Volume from_json(const Json& json);
@@ -2377,6 +2446,17 @@ struct ReadLogQuery {
   static ReadLogQuery from_json(const Json& json);
 };
 
+/// The query parameters of Routes::list_storage_classes.
+struct ListStorageClassesQuery {
+  /// The `next` of the previous page.
+  std::optional<std::string> after{};
+  /// The maximum size of the page. The default is `100`.
+  std::optional<std::int64_t> limit{};
+  Json extra{};  ///< The fields that this release does not know.
+  [[nodiscard]] Json to_json() const;
+  static ListStorageClassesQuery from_json(const Json& json);
+};
+
 /// One method for each route of the native API.
 class Routes : public detail::RoutesBase {
  public:
@@ -2429,6 +2509,14 @@ class Routes : public detail::RoutesBase {
   ApplyResponse apply(const ApplyRequest& body) const;
   /// Performs an action on a project, an app, a job or a run.
   ChangeResponse perform_action(const PerformActionRequest& body) const;
+  /// Returns a page of the storage classes that the caller may use.
+  StorageClassPage list_storage_classes(const ListStorageClassesQuery& query = {}) const;
+  /// Creates a storage class, or changes the given settings of one. It needs the level admin.
+  StorageClassResponse set_storage_class(const SetStorageClassRequest& body) const;
+  /// Returns a storage class.
+  StorageClass get_storage_class(const std::string& name) const;
+  /// Deletes a storage class that no volume, app or project uses. It needs the level admin.
+  StorageClassResponse delete_storage_class(const std::string& name) const;
 };
 
 }  // namespace mesoctl::api

@@ -38,7 +38,7 @@ class Api:
         """Returns a project.
 
         Args:
-            name: The name of the project, app or job. Its slashes need no escaping.
+            name: The name of the project, app, job or storage class. Its slashes need no escaping.
             wait: Delays the response until the verdict is no longer pending, for at most this long or 60s.
         """
         _route = Route("get_project", "GET", "/mesoctl/v2/projects/{name}")
@@ -48,7 +48,7 @@ class Api:
         """Deletes a project with its services and releases. Its volumes stay unless `volumes` is true.
 
         Args:
-            name: The name of the project, app or job. Its slashes need no escaping.
+            name: The name of the project, app, job or storage class. Its slashes need no escaping.
             if_version: Refuses the change unless the object has this version. A project's is the number of its latest release.
             volumes: Also deletes the data of the project's volumes.
         """
@@ -59,7 +59,7 @@ class Api:
         """Returns a release of a project.
 
         Args:
-            name: The name of the project, app or job. Its slashes need no escaping.
+            name: The name of the project, app, job or storage class. Its slashes need no escaping.
             number: The number of the release.
             wait: Delays the response until the verdict is no longer pending, for at most this long or 60s.
         """
@@ -70,7 +70,7 @@ class Api:
         """Returns the releases of a project.
 
         Args:
-            name: The name of the project, app or job. Its slashes need no escaping.
+            name: The name of the project, app, job or storage class. Its slashes need no escaping.
         """
         _route = Route("list_releases", "GET", "/mesoctl/v2/releases/{name}")
         return cast(types.ReleaseList, self._request(_route, {"name": name}, {}, None).json())
@@ -89,7 +89,7 @@ class Api:
         """Returns an app or pod.
 
         Args:
-            name: The name of the project, app or job. Its slashes need no escaping.
+            name: The name of the project, app, job or storage class. Its slashes need no escaping.
             version: Returns the verdict of the change that created this version, even after a rollback.
             wait: Delays the response until the verdict is no longer pending, for at most this long or 60s.
         """
@@ -100,7 +100,7 @@ class Api:
         """Deletes an app or pod with its persistent volumes, and cancels its deployment.
 
         Args:
-            name: The name of the project, app or job. Its slashes need no escaping.
+            name: The name of the project, app, job or storage class. Its slashes need no escaping.
             if_version: Refuses the change unless the object has this version. A project's is the number of its latest release.
         """
         _route = Route("delete_app", "DELETE", "/mesoctl/v2/apps/{name}", is_change=True)
@@ -120,7 +120,7 @@ class Api:
         """Returns a job.
 
         Args:
-            name: The name of the project, app or job. Its slashes need no escaping.
+            name: The name of the project, app, job or storage class. Its slashes need no escaping.
             wait: Delays the response until the verdict is no longer pending, for at most this long or 60s.
         """
         _route = Route("get_job", "GET", "/mesoctl/v2/jobs/{name}")
@@ -130,7 +130,7 @@ class Api:
         """Deletes a job with its history, and stops its runs.
 
         Args:
-            name: The name of the project, app or job. Its slashes need no escaping.
+            name: The name of the project, app, job or storage class. Its slashes need no escaping.
             if_version: Refuses the change unless the object has this version. A project's is the number of its latest release.
         """
         _route = Route("delete_job", "DELETE", "/mesoctl/v2/jobs/{name}", is_change=True)
@@ -234,3 +234,36 @@ class Api:
         """Performs an action on a project, an app, a job or a run."""
         _route = Route("perform_action", "POST", "/mesoctl/v2/actions", is_change=True)
         return cast(types.ChangeResponse, self._request(_route, {}, {}, body).json())
+
+    def list_storage_classes(self, *, after: str | None = None, limit: int | None = None) -> types.StorageClassPage:
+        """Returns a page of the storage classes that the caller may use.
+
+        Args:
+            after: The `next` of the previous page.
+            limit: The maximum size of the page. The default is `100`.
+        """
+        _route = Route("list_storage_classes", "GET", "/mesoctl/v2/storage-classes")
+        return cast(types.StorageClassPage, self._request(_route, {}, {"after": after, "limit": limit}, None).json())
+
+    def set_storage_class(self, body: types.SetStorageClassRequest) -> types.StorageClassResponse:
+        """Creates a storage class, or changes the given settings of one. It needs the level admin."""
+        _route = Route("set_storage_class", "POST", "/mesoctl/v2/storage-classes", is_change=True)
+        return cast(types.StorageClassResponse, self._request(_route, {}, {}, body).json())
+
+    def get_storage_class(self, name: str) -> types.StorageClass:
+        """Returns a storage class.
+
+        Args:
+            name: The name of the project, app, job or storage class. Its slashes need no escaping.
+        """
+        _route = Route("get_storage_class", "GET", "/mesoctl/v2/storage-classes/{name}")
+        return cast(types.StorageClass, self._request(_route, {"name": name}, {}, None).json())
+
+    def delete_storage_class(self, name: str) -> types.StorageClassResponse:
+        """Deletes a storage class that no volume, app or project uses. It needs the level admin.
+
+        Args:
+            name: The name of the project, app, job or storage class. Its slashes need no escaping.
+        """
+        _route = Route("delete_storage_class", "DELETE", "/mesoctl/v2/storage-classes/{name}", is_change=True)
+        return cast(types.StorageClassResponse, self._request(_route, {"name": name}, {}, None).json())

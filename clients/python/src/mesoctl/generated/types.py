@@ -87,7 +87,7 @@ class VolumeSpec(_VolumeSpec):
     read_only: NotRequired[bool]
     """Mounts the volume read-only. The default is `false`."""
     protect: NotRequired[bool]
-    """With `true`, the app starts only on the data that it last wrote in this volume, and never twice. `false` declares a cache, whose loss is not reported. This key requires `size` or `driver`. A change of it restarts nothing."""
+    """With `true`, a service starts only on the data that it last wrote in this volume, and never twice. That is the default with a `class`. `false` declares a cache, whose loss is not reported. This key requires `size` or `driver`. A change of it restarts nothing."""
 
 class FetchSpec(TypedDict):
     """Downloads files into the sandbox before the program starts. Each item is a URL, or an object with a `url`. A path on the agent also works as a URL. `path` names the file in the sandbox, and defaults to the last part of the URL. An archive is unpacked unless you set `extract: false`, or `executable: true`, which makes the file executable instead. With `cache: true`, the agent keeps the file in its download cache."""
@@ -651,7 +651,7 @@ class ProjectVolumeSpec(_ProjectVolumeSpec):
     rollback: NotRequired[Literal["allow"]]
     """Allows a rollback to an earlier image even after a newer image has written to the volume. Set this key if the format of the data is the same for every image, for example in a directory of uploaded files."""
     protect: NotRequired[bool]
-    """With `true`, a service starts only on the data that it last wrote in this volume, and never twice. `false` declares a cache, whose loss is not reported. A change of this key restarts nothing."""
+    """With `true`, a service starts only on the data that it last wrote in this volume, and never twice. That is the default with a `class`. `false` declares a cache, whose loss is not reported. This key requires `size` or `driver`. A change of it restarts nothing."""
 
 _ProjectSecretSpec = TypedDict("_ProjectSecretSpec", {"from": NotRequired[str]})
 class ProjectSecretSpec(_ProjectSecretSpec):
@@ -1508,6 +1508,57 @@ class RunPage(TypedDict):
     next: NotRequired[str]
     """The `after` of the next page. Absent on the last page. A page may be short although more follow."""
 
+class SetStorageClassRequest(TypedDict):
+    name: str
+    """The name of the class."""
+    plugin: NotRequired[str]
+    """The type of the CSI plugin. A new class needs it."""
+    parameters: NotRequired[Mapping[str, str]]
+    """The parameters to add or replace. A class may have 4 KiB of them."""
+    remove_parameters: NotRequired[list[str]]
+    """The names of the parameters to remove."""
+    fs: NotRequired[str]
+    """The file system of new volumes. A new class defaults to `xfs`."""
+
+class TeamStorage(TypedDict):
+    """A team's use of a storage class."""
+    name: str
+    """The name of the team."""
+    used_mb: float
+    """The size of its volumes, and of those that its definitions still ask for, in MB."""
+    limit_mb: NotRequired[float]
+    """Its limit, absent if it may no longer use the class, in MB."""
+
+class StorageClass(TypedDict):
+    """A kind of network storage."""
+    name: str
+    """The name by which the key `class` of a volume selects it."""
+    plugin: str
+    """The type of the CSI plugin."""
+    parameters: NotRequired[Mapping[str, str]]
+    """What the plugin gets for each new volume. Only administrators see it."""
+    fs: str
+    """The file system of new volumes."""
+    volumes: int
+    """The number of its volumes in the roles that the caller may see."""
+    size_mb: float
+    """The total size of those volumes, in MB."""
+    teams: list[TeamStorage]
+    """The teams that use or may use it, as far as the caller may see them."""
+
+class StorageClassPage(TypedDict):
+    """A page of storage classes."""
+    items: list[StorageClass]
+    """The items, in ascending order of their names or ids."""
+    next: NotRequired[str]
+    """The `after` of the next page. Absent on the last page. A page may be short although more follow."""
+
+class StorageClassResponse(TypedDict):
+    """The class that a request stored or deleted."""
+    storage_class: StorageClass
+    warnings: list[Warning]
+    """Warnings about a part of a document, which have a path, and about the request as a whole."""
+
 SubmitRunRequestInteractive: TypeAlias = Literal["stdin", "terminal"]
 """What the client attaches to. The default of `lease` is then two minutes."""
 
@@ -1593,8 +1644,6 @@ class Volume(TypedDict):
     """The storage provider's ID of the volume, once it has been created there."""
     storage_state: NotRequired[str]
     """The state of a volume with a class, such as `held` while it is mounted on its agent, or `stranded`."""
-    moving_to: NotRequired[str]
-    """The host to which a volume with a class is moving."""
 
 class VolumePage(TypedDict):
     """A page of volumes."""

@@ -1,4 +1,7 @@
-/** Keeps the volume identities, network mounts and CSI nodes that agents report, in memory only. See src/runtime/volumes/identity/DESIGN.md. */
+/**
+ * Keeps the volume identities, network mounts and CSI nodes that agents report, in memory only.
+ * See src/runtime/volumes/identity/DESIGN.md.
+ */
 import type { Identities } from '../../../../wire/gen/mesoctl-volumes.js';
 import { publishChange } from '../events/publish.js';
 import type { AgentRecord } from '../model/agent.js';

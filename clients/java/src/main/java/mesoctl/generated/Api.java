@@ -311,4 +311,35 @@ public abstract class Api extends Routes {
   public ChangeResponse performAction(PerformActionRequest body) {
     return new ChangeResponse(requestJson(new Request("performAction", "POST", "/mesoctl/v2/actions", new JsonObject(), body, true)));
   }
+
+  /** Returns a page of the storage classes that the caller may use. */
+  public StorageClassPage listStorageClasses() {
+    return new StorageClassPage(requestJson(new Request("listStorageClasses", "GET", "/mesoctl/v2/storage-classes", new JsonObject(), null, false)));
+  }
+  /** Returns a page of the storage classes that the caller may use. */
+  public StorageClassPage listStorageClasses(ListStorageClassesQuery query) {
+    return new StorageClassPage(requestJson(new Request("listStorageClasses", "GET", "/mesoctl/v2/storage-classes", query, null, false)));
+  }
+  /** The optional parameters of <code>listStorageClasses</code>. */
+  public static final class ListStorageClassesQuery extends JsonObject {
+    /** The <code>next</code> of the previous page. */
+    public ListStorageClassesQuery after(String value) { set("after", value); return this; }
+    /** The maximum size of the page. The default is <code>100</code>. */
+    public ListStorageClassesQuery limit(long value) { set("limit", value); return this; }
+  }
+
+  /** Creates a storage class, or changes the given settings of one. It needs the level admin. */
+  public StorageClassResponse setStorageClass(SetStorageClassRequest body) {
+    return new StorageClassResponse(requestJson(new Request("setStorageClass", "POST", "/mesoctl/v2/storage-classes", new JsonObject(), body, true)));
+  }
+
+  /** Returns a storage class. */
+  public StorageClass getStorageClass(String name) {
+    return new StorageClass(requestJson(new Request("getStorageClass", "GET", "/mesoctl/v2/storage-classes/" + encode(name), new JsonObject(), null, false)));
+  }
+
+  /** Deletes a storage class that no volume, app or project uses. It needs the level admin. */
+  public StorageClassResponse deleteStorageClass(String name) {
+    return new StorageClassResponse(requestJson(new Request("deleteStorageClass", "DELETE", "/mesoctl/v2/storage-classes/" + encode(name), new JsonObject(), null, true)));
+  }
 }

@@ -165,10 +165,6 @@ public final class Types {
     public String disk() { return readField("disk", STRING); }
     /** Selects the type of disk for a persistent volume. The default is <code>root</code>. Values: <code>root</code>, <code>path</code>, <code>mount</code>. */
     public VolumeSpec disk(String value) { set("disk", value); return this; }
-    /** Puts the volume on the network storage of this class, so that it follows its instance to another agent. The volume needs a <code>size</code> of at least 300M, and is protected by default. Its class cannot change. */
-    public String classValue() { return readField("class", STRING); }
-    /** Puts the volume on the network storage of this class, so that it follows its instance to another agent. The volume needs a <code>size</code> of at least 300M, and is protected by default. Its class cannot change. */
-    public VolumeSpec classValue(String value) { set("class", value); return this; }
     /** Mounts this path of the agent's file system in the container. */
     public String host() { return readField("host", STRING); }
     /** Mounts this path of the agent's file system in the container. */
@@ -192,9 +188,13 @@ public final class Types {
     public Boolean readOnly() { return readField("read_only", BOOLEAN); }
     /** Mounts the volume read-only. The default is <code>false</code>. */
     public VolumeSpec readOnly(boolean value) { set("read_only", value); return this; }
-    /** With <code>true</code>, the app starts only on the data that it last wrote in this volume, and never twice. <code>false</code> declares a cache, whose loss is not reported. This key requires <code>size</code> or <code>driver</code>. A change of it restarts nothing. */
+    /** Puts the volume on the network storage of this class, so that it follows its service to another agent. This key requires a <code>size</code> of at least 300M, and cannot change once the volume exists. */
+    public String classValue() { return readField("class", STRING); }
+    /** Puts the volume on the network storage of this class, so that it follows its service to another agent. This key requires a <code>size</code> of at least 300M, and cannot change once the volume exists. */
+    public VolumeSpec classValue(String value) { set("class", value); return this; }
+    /** With <code>true</code>, a service starts only on the data that it last wrote in this volume, and never twice. That is the default with a <code>class</code>. <code>false</code> declares a cache, whose loss is not reported. This key requires <code>size</code> or <code>driver</code>. A change of it restarts nothing. */
     public Boolean protect() { return readField("protect", BOOLEAN); }
-    /** With <code>true</code>, the app starts only on the data that it last wrote in this volume, and never twice. <code>false</code> declares a cache, whose loss is not reported. This key requires <code>size</code> or <code>driver</code>. A change of it restarts nothing. */
+    /** With <code>true</code>, a service starts only on the data that it last wrote in this volume, and never twice. That is the default with a <code>class</code>. <code>false</code> declares a cache, whose loss is not reported. This key requires <code>size</code> or <code>driver</code>. A change of it restarts nothing. */
     public VolumeSpec protect(boolean value) { set("protect", value); return this; }
   }
 
@@ -1622,10 +1622,6 @@ public final class Types {
     public String disk() { return readField("disk", STRING); }
     /** Selects the type of disk for the volume. This key requires <code>per_instance: true</code>. The default is <code>root</code>. Values: <code>root</code>, <code>path</code>, <code>mount</code>. */
     public ProjectVolumeSpec disk(String value) { set("disk", value); return this; }
-    /** Puts the volume on the network storage of this class, so that it follows its services to another agent. The volume needs a <code>size</code> of at least 300M, and is protected by default. Its class cannot change. */
-    public String classValue() { return readField("class", STRING); }
-    /** Puts the volume on the network storage of this class, so that it follows its services to another agent. The volume needs a <code>size</code> of at least 300M, and is protected by default. Its class cannot change. */
-    public ProjectVolumeSpec classValue(String value) { set("class", value); return this; }
     /** Initializes a new volume with a copy of the image's files at the mount path. The default is <code>true</code>. */
     public Boolean fill() { return readField("fill", BOOLEAN); }
     /** Initializes a new volume with a copy of the image's files at the mount path. The default is <code>true</code>. */
@@ -1634,9 +1630,13 @@ public final class Types {
     public String rollback() { return readField("rollback", STRING); }
     /** Allows a rollback to an earlier image even after a newer image has written to the volume. Set this key if the format of the data is the same for every image, for example in a directory of uploaded files. Values: <code>allow</code>. */
     public ProjectVolumeSpec rollback(String value) { set("rollback", value); return this; }
-    /** With <code>true</code>, a service starts only on the data that it last wrote in this volume, and never twice. <code>false</code> declares a cache, whose loss is not reported. A change of this key restarts nothing. */
+    /** Puts the volume on the network storage of this class, so that it follows its service to another agent. This key requires a <code>size</code> of at least 300M, and cannot change once the volume exists. */
+    public String classValue() { return readField("class", STRING); }
+    /** Puts the volume on the network storage of this class, so that it follows its service to another agent. This key requires a <code>size</code> of at least 300M, and cannot change once the volume exists. */
+    public ProjectVolumeSpec classValue(String value) { set("class", value); return this; }
+    /** With <code>true</code>, a service starts only on the data that it last wrote in this volume, and never twice. That is the default with a <code>class</code>. <code>false</code> declares a cache, whose loss is not reported. This key requires <code>size</code> or <code>driver</code>. A change of it restarts nothing. */
     public Boolean protect() { return readField("protect", BOOLEAN); }
-    /** With <code>true</code>, a service starts only on the data that it last wrote in this volume, and never twice. <code>false</code> declares a cache, whose loss is not reported. A change of this key restarts nothing. */
+    /** With <code>true</code>, a service starts only on the data that it last wrote in this volume, and never twice. That is the default with a <code>class</code>. <code>false</code> declares a cache, whose loss is not reported. This key requires <code>size</code> or <code>driver</code>. A change of it restarts nothing. */
     public ProjectVolumeSpec protect(boolean value) { set("protect", value); return this; }
   }
 
@@ -3008,6 +3008,86 @@ public final class Types {
     public String next() { return readField("next", STRING); }
   }
 
+  public static final class SetStorageClassRequest extends JsonObject {
+    public SetStorageClassRequest() { }
+    public SetStorageClassRequest(ObjectNode json) { super(json); }
+    /** The name of the class. */
+    public String name() { return readField("name", STRING); }
+    /** The name of the class. */
+    public SetStorageClassRequest name(String value) { set("name", value); return this; }
+    /** The type of the CSI plugin. A new class needs it. */
+    public String plugin() { return readField("plugin", STRING); }
+    /** The type of the CSI plugin. A new class needs it. */
+    public SetStorageClassRequest plugin(String value) { set("plugin", value); return this; }
+    /** The parameters to add or replace. A class may have 4 KiB of them. */
+    public Map<String, String> parameters() { return readField("parameters", mapOf(STRING)); }
+    /** The parameters to add or replace. A class may have 4 KiB of them. */
+    public SetStorageClassRequest parameters(Map<String, String> value) { set("parameters", value); return this; }
+    /** The parameters to add or replace. A class may have 4 KiB of them. */
+    public SetStorageClassRequest putParameters(String key, String value) { setEntry("parameters", key, value); return this; }
+    /** The names of the parameters to remove. */
+    public List<String> removeParameters() { return readField("remove_parameters", listOf(STRING)); }
+    /** The names of the parameters to remove. */
+    public SetStorageClassRequest removeParameters(List<String> value) { set("remove_parameters", value); return this; }
+    /** The names of the parameters to remove. */
+    public SetStorageClassRequest addRemoveParameters(String value) { appendItem("remove_parameters", value); return this; }
+    /** The file system of new volumes. A new class defaults to <code>xfs</code>. */
+    public String fs() { return readField("fs", STRING); }
+    /** The file system of new volumes. A new class defaults to <code>xfs</code>. */
+    public SetStorageClassRequest fs(String value) { set("fs", value); return this; }
+  }
+
+  /** A team's use of a storage class. */
+  public static final class TeamStorage extends JsonObject {
+    public TeamStorage() { }
+    public TeamStorage(ObjectNode json) { super(json); }
+    /** The name of the team. */
+    public String name() { return readField("name", STRING); }
+    /** The size of its volumes, and of those that its definitions still ask for, in MB. */
+    public double usedMb() { return readField("used_mb", DOUBLE); }
+    /** Its limit, absent if it may no longer use the class, in MB. */
+    public Double limitMb() { return readField("limit_mb", DOUBLE); }
+  }
+
+  /** A kind of network storage. */
+  public static final class StorageClass extends JsonObject {
+    public StorageClass() { }
+    public StorageClass(ObjectNode json) { super(json); }
+    /** The name by which the key <code>class</code> of a volume selects it. */
+    public String name() { return readField("name", STRING); }
+    /** The type of the CSI plugin. */
+    public String plugin() { return readField("plugin", STRING); }
+    /** What the plugin gets for each new volume. Only administrators see it. */
+    public Map<String, String> parameters() { return readField("parameters", mapOf(STRING)); }
+    /** The file system of new volumes. */
+    public String fs() { return readField("fs", STRING); }
+    /** The number of its volumes in the roles that the caller may see. */
+    public long volumes() { return readField("volumes", LONG); }
+    /** The total size of those volumes, in MB. */
+    public double sizeMb() { return readField("size_mb", DOUBLE); }
+    /** The teams that use or may use it, as far as the caller may see them. */
+    public List<TeamStorage> teams() { return readField("teams", listOf(objectOf(TeamStorage::new))); }
+  }
+
+  /** A page of storage classes. */
+  public static final class StorageClassPage extends JsonObject {
+    public StorageClassPage() { }
+    public StorageClassPage(ObjectNode json) { super(json); }
+    /** The items, in ascending order of their names or ids. */
+    public List<StorageClass> items() { return readField("items", listOf(objectOf(StorageClass::new))); }
+    /** The <code>after</code> of the next page. Absent on the last page. A page may be short although more follow. */
+    public String next() { return readField("next", STRING); }
+  }
+
+  /** The class that a request stored or deleted. */
+  public static final class StorageClassResponse extends JsonObject {
+    public StorageClassResponse() { }
+    public StorageClassResponse(ObjectNode json) { super(json); }
+    public StorageClass storageClass() { return readField("storage_class", objectOf(StorageClass::new)); }
+    /** Warnings about a part of a document, which have a path, and about the request as a whole. */
+    public List<Warning> warnings() { return readField("warnings", listOf(objectOf(Warning::new))); }
+  }
+
   /** What the client attaches to. The default of <code>lease</code> is then two minutes. */
   public enum SubmitRunRequestInteractive implements JsonEnum {
     STDIN("stdin"), TERMINAL("terminal"), UNRECOGNIZED(null);
@@ -3169,8 +3249,6 @@ public final class Types {
     public String providerId() { return readField("provider_id", STRING); }
     /** The state of a volume with a class, such as <code>held</code> while it is mounted on its agent, or <code>stranded</code>. */
     public String storageState() { return readField("storage_state", STRING); }
-    /** The host to which a volume with a class is moving. */
-    public String movingTo() { return readField("moving_to", STRING); }
   }
 
   /** A page of volumes. */
