@@ -107,9 +107,10 @@ test('an adopted role keeps every use that a team can have', () => {
 
 test('the key storage is read in MB, printed and validated', async () => {
   const withStorage = (text: string) => read(`kind: team\nname: shop\nstorage: ${text}\n`);
-  const team = await withStorage('{fast: 512, cloud: 500G}');
+  const team = await withStorage('{fast: 512M, cloud: 500G}');
   expect(team.storage).toEqual({ cloud: 512_000, fast: 512 });
   expect(toTeamDocument(team).storage).toEqual({ cloud: '500G', fast: '512M' });
+  await expect(withStorage('{cloud: 500}')).rejects.toThrow('needs a unit');
   await expect(withStorage('{cloud: much}')).rejects.toThrow('storage.cloud');
   await expect(withStorage('{a/b: 1G}')).rejects.toThrow('the name of a storage class');
 });

@@ -2,7 +2,6 @@
 import { describe, expect, it } from 'vitest';
 import { AppTable } from '../../../src/services/core/model/app-table.js';
 import {
-  findStorageExcess,
   findStorageRefusal,
   listClassUsers,
   measureTeamStorage,
@@ -114,19 +113,6 @@ it('checks releases, the growth of shared volumes and imports', () => {
   expect(findStorageRefusal(view, { growth: { ...FILES, size: 1000 } })).toBeUndefined();
   expect(findStorageRefusal(view, { growth: { ...FILES, size: 1001 } })).toContain('1001M');
   expect(findStorageRefusal(view, { importId: FILES.appId })).toContain('1200M');
-});
-
-it.each<[Partial<NetworkVolume>, number]>([
-  [{ step: 'free' }, 0],
-  [{ step: 'creating' }, 400],
-  [{ provider: { id: '1', size: 1024 } }, 400],
-  [{ provider: { id: '1', size: 300 } }, 300],
-  [{ provider: { id: '1', size: 300 }, step: 'expanding' }, 400],
-])('before a call to the provider, the volume %j counts as %i MB', (volume, used) => {
-  const view = viewOf({ apps: [appOf({ instances: 9 })], reservations: [reservationOf({}, volume)] });
-  expect(findStorageExcess(view, 'shop/web', 'cloud', 1000 - used)).toBeUndefined();
-  expect(findStorageExcess(view, 'shop/web', 'cloud', 1001 - used)).toContain('1001M');
-  expect(findStorageExcess(view, 'blog', 'cloud', 9000)).toBeUndefined();
 });
 
 it.each<[Cluster, string[]]>([

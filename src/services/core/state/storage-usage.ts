@@ -5,7 +5,6 @@ import { formatExactSizes } from '../../../base/text/format.js';
 import { sh } from '../../../base/text/shell-word.js';
 import { teamOf } from '../../../security/rules/teams.js';
 import type { Team } from '../../../wire/gen/mesoctl-teams.js';
-import type { NetworkVolume } from '../../records/network-volumes.js';
 import { isReleaseActive, type ReleasePlan } from '../../records/projects.js';
 import { type Reservation, sharedVolumeIn } from '../../records/reservations.js';
 import type { AppSpec } from '../../spec/app-spec.js';
@@ -49,31 +48,6 @@ export interface StorageChange {
 /** Returns the team's limit, or undefined if it may not use the class. */
 export function storageLimitOf({ storage = {} }: Team, className: string): number | undefined {
   return Object.hasOwn(storage, className) ? storage[className] : undefined;
-}
-
-/**
- * Returns why the role may not get `additionalMb` more at the provider, as a clause with the fix. It counts only what exists
- * there or is being created or expanded, so call it before the step `creating` or `expanding` is stored.
- */
-export function findStorageExcess(
-  state: Pick<StorageView, 'allReservations' | 'teams'>,
-  role: string,
-  className: string,
-  additionalMb: number,
-): string | undefined {
-  const team = teamOf(state.teams, role);
-  if (team === undefined || additionalMb <= 0) return undefined;
-  const volumes = state
-    .allReservations()
-    .flatMap((one) => (teamOf(state.teams, one.role) === team && one.networkVolumes) || [])
-    .filter((volume) => volume.className === className);
-  return describeExcess(team, className, sum(volumes.map(sizeAtProvider)) + additionalMb);
-}
-
-/** A provider may round a size up, for which the team is not charged. */
-function sizeAtProvider({ creation, provider, size, step }: NetworkVolume): number {
-  if (step === 'creating' || step === 'expanding') return size;
-  return Math.min(size, provider?.size ?? creation?.size ?? 0);
 }
 
 /**

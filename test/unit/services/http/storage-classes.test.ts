@@ -22,7 +22,11 @@ async function start() {
   const set = (settings: object) => port.ask('POST', 'storage-classes', { name: 'cloud', ...settings });
   const stored = () => port.machine.view.storageClasses.get('cloud') as StorageClass;
   const setLimits = (storage: Record<string, number>) => {
-    const teams = [ROLE, 'other'].map((name) => ({ name, policy: {}, storage: name === ROLE ? storage : {} }));
+    const teams = [ROLE, 'other'].map((name) => ({
+      name,
+      policy: { without_image: true, networks: ['host'], host_user: 'nobody' },
+      storage: name === ROLE ? storage : {},
+    }));
     port.world.post({ kind: 'teams', teams: new Map(teams.map((team) => [team.name, team])) });
     port.world.settle();
   };
@@ -43,6 +47,7 @@ it('changes only the given settings, and stores the class', async () => {
   const keys = new RecordCodec().encode([{ type: 'persist', kind: 'put', record }]);
   expect([...keys.keys()]).toEqual(['storage-class/cloud']);
   world.restart();
+  world.settle();
   expect(stored()).toEqual(storageClass);
 });
 
@@ -124,7 +129,28 @@ it('the commands set, list, show and delete a class', async () => {
   await listStorageClasses('table', session);
   await showStorageClass('cloud', 'table', session);
   await deleteStorageClass('cloud', { yes: true, noInput: true, json: false }, session);
-  expect(printed.join('')).toMatchInlineSnapshot();
+  expect(printed.join('')).toMatchInlineSnapshot(`
+    "Stored storage class cloud: plugin csi.example.com, file system xfs
+    NAME   PLUGIN           FS   VOLUMES  SIZE
+    cloud  csi.example.com  xfs        0    0M
+    cloud
+
+    PLUGIN       csi.example.com
+    FILE SYSTEM  xfs
+    VOLUMES      0
+    SIZE         0M
+
+    PARAMETERS
+      NAME  VALUE
+      type  ssd
+      opt   a=b-
+
+    TEAMS
+      TEAM  USED  LIMIT
+      db    0M    1G
+    Deleted storage class cloud
+    "
+  `);
   await expect(showStorageClass('cloud', 'table', session)).rejects.toMatchObject({ code: 'NOT_FOUND' });
   expect(() => toStorageClassRequest('cloud', { parameter: ['type'] })).toThrow('neither NAME=VALUE nor NAME-');
 });
