@@ -1,4 +1,4 @@
-/** Sends the changes of apps and jobs to the leader's history, and retries until it has stored them. */
+/** Sends the changes of apps, jobs and storage classes to the leader's history, and retries until it has stored them. */
 
 import { isUnknownCall } from '../../base/error.js';
 import { pause } from '../../base/system/pause.js';
@@ -28,17 +28,23 @@ export class ChangeReporter {
 
   add({ at, author, isScaling, spec, text }: WorkloadChange): void {
     if (this.#queue.length >= MAX_QUEUED) return;
-    const subject = { kind: 'run' in spec ? 'job' : 'app', id: spec.id };
-    const { role, users } = ownerOf('run' in spec ? spec.run : spec);
-    this.#queue.push({
-      time: at / 1000,
-      kind: isScaling ? 'scaling' : 'deployment',
-      subject,
-      title: `${subject.kind} ${subject.id}: ${text}`,
-      author,
-      roles: [role],
-      users: [...new Set(users)],
-    });
+    const time = at / 1000;
+    if ('plugin' in spec) {
+      const subject = { kind: 'storage-class', id: spec.name };
+      this.#queue.push({ time, kind: 'storage', subject, title: `storage class ${spec.name}: ${text}`, author });
+    } else {
+      const subject = { kind: 'run' in spec ? 'job' : 'app', id: spec.id };
+      const { role, users } = ownerOf('run' in spec ? spec.run : spec);
+      this.#queue.push({
+        time,
+        kind: isScaling ? 'scaling' : 'deployment',
+        subject,
+        title: `${subject.kind} ${subject.id}: ${text}`,
+        author,
+        roles: [role],
+        users: [...new Set(users)],
+      });
+    }
     if (!this.#isSending) void this.#sendAll();
   }
 

@@ -56,7 +56,7 @@ export const ProblemPeriod: MessageType<ProblemPeriod> = messageType('mesoctl.hi
 export interface ClusterChange {
   time: number;
   /**
-   * deployment, scaling, secret, quota, team, drain, kill, teardown, maintenance, membership, upgrade or election.
+   * deployment, scaling, secret, quota, team, storage, drain, kill, teardown, maintenance, membership, upgrade or election.
    * Later releases add kinds.
    */
   kind: string;

@@ -61,7 +61,7 @@ export function handleChangeRequest(
     case 'grow-volume':
       return growVolume(context, change);
     case 'storage-class':
-      return changeStorageClass(context, change);
+      return changeStorageClass(context, change, by.principal);
     case 'expect-pause':
       expectPause(context, change.appId, change.maxPauseMs);
       return { type: 'done' };
