@@ -105,7 +105,9 @@ export async function callController(call: ControllerCall, options: ControllerCa
         throw error;
       });
     };
-    const result = await perform(call, { ...(await readCapabilities(plugin, signal)), send });
+    const capabilities = await readCapabilities(plugin, signal);
+    if (call.type === 'probe') return { type: 'done' };
+    const result = await perform(call, { ...capabilities, send });
     return result.type === 'done' ? result : { ...result, message: prefix + result.message };
   } catch (error) {
     return { type: failureType, message: prefix + explain(error, FIXES[call.type]) };
@@ -138,7 +140,7 @@ async function findController(type: string, { csiPluginConfigDir: directory }: C
   throw new CsiError(`no file in ${directory} defines its controller`, fix + ignored);
 }
 
-async function perform(call: ControllerCall, session: Session): Promise<ControllerResult> {
+async function perform(call: Exclude<ControllerCall, { type: 'probe' }>, session: Session): Promise<ControllerResult> {
   const { expandsOnline, has, send } = session;
   if (call.type === 'create')
     return has('CREATE_DELETE_VOLUME') ? create(call, session) : lacks('CREATE_DELETE_VOLUME');

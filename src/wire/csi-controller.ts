@@ -33,6 +33,8 @@ export type ControllerCall = { readonly plugin: string } & (
     }
   | { readonly type: 'detach'; readonly providerId: string; readonly nodeId: string }
   | { readonly type: 'delete'; readonly providerId: string }
+  /** Changes nothing, and succeeds if the controller responds. */
+  | { readonly type: 'probe' }
 );
 
 export type ControllerResult =

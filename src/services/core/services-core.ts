@@ -31,6 +31,7 @@ import { recordForce, setIngresses } from './rollouts/ingress-holds.js';
 import { handleProbeResult } from './status/health.js';
 import { handleStatus } from './status/status-updates.js';
 import { ServicesContext, type ServicesCoreOptions } from './step/context.js';
+import { StorageReconciler } from './storage/storage-reconciler.js';
 import { handleDigest } from './takeover/reconcile-tasks.js';
 import { handleConnected, handleDisconnected, load } from './takeover/take-over.js';
 import { reconcileBackupJobs } from './volumes/backups.js';
@@ -50,7 +51,8 @@ export class ServicesCore implements Core<ServicesEvent, ServicesEffect> {
   #hasMore = false;
 
   constructor(options: ServicesCoreOptions) {
-    this.#context = new ServicesContext(options, new OfferManager(), new ReservationReconciler(), (old) =>
+    const volumes = new ReservationReconciler(new StorageReconciler());
+    this.#context = new ServicesContext(options, new OfferManager(), volumes, (old) =>
       findRollbackRisk(this.#context, old),
     );
     this.#scopes = new ScopeTracker(this.#context);
@@ -174,6 +176,9 @@ export class ServicesCore implements Core<ServicesEvent, ServicesEffect> {
         offerManager.plans.invalidate();
         offerManager.claims.requestReview();
         break;
+      case 'controller-result':
+        volumes.storage.handleResult(context, event);
+        break;
       case 'claim-result':
         offerManager.claims.handleResult(context, event);
         break;
@@ -182,6 +187,7 @@ export class ServicesCore implements Core<ServicesEvent, ServicesEffect> {
         break;
       case 'teams':
         state.teams = event.teams;
+        volumes.storage.invalidate();
         context.invalidateCapacity();
         context.offerManager.reconsiderOffersForCapabilities();
         break;

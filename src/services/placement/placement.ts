@@ -170,6 +170,8 @@ export interface PlacedTask {
   readonly spec?: TaskTemplate | undefined;
   /** RESERVE and CREATE operations that must precede the launch. */
   readonly operations?: readonly mesos.Offer_Operation[] | undefined;
+  /** True if only `operations` are sent. The task is placed again when its network volumes are mounted. */
+  readonly isDeferred?: boolean | undefined;
   /**
    * The demand's configuration, set for a task that reuses volumes. It is needed because an instance of another
    * configuration may have taken the same instance id during the pass.

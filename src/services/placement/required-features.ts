@@ -38,6 +38,7 @@ export function requiredFeatures(spec: TaskTemplate, hasEngine: boolean): readon
     'namespaces/mnt': isBuiltIn && (needsMounts(spec) || usesCsiVolumes(spec)),
     'nftables/private-ports':
       isBuiltIn && spec.container?.portMappings?.some((port) => isPrivatePort(port) && port.hostPort !== undefined),
+    'network-volumes': spec.volumeClasses !== undefined,
     ...featuresOfCsiPlugins(csiPluginsOf(spec)),
   };
   return listFeatures(needs, true);

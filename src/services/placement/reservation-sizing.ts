@@ -3,10 +3,12 @@
 import { RemainingOffer, scalarToMilli } from '../../client/remaining-offer.js';
 import { toMilli } from '../../offers/resources/resource-value.js';
 import type * as mesos from '../../wire/gen/mesos.js';
+import { NETWORK_VOLUME_DISK_MB } from '../../wire/network-volumes.js';
 import type { InstancePlacement } from '../records/instances.js';
 import type { ReservedVolume } from '../records/reservations.js';
 import type { TaskTemplate } from '../spec/app-spec.js';
 import { persistentVolumesOf } from '../spec/app-traits.js';
+import { localVolumesOf } from '../spec/network-volumes.js';
 import { type HostPortRequirement, hostPortRequirements } from './host-ports.js';
 import { isVolume } from './reserved-resources.js';
 import { resourceProfileOf } from './resource-profile.js';
@@ -30,6 +32,8 @@ export interface ReservationSizing {
   readonly lastPorts: InstancePlacement['ports'];
   /** The definitions that may still run on the reservation. */
   readonly specs: readonly TaskTemplate[];
+  /** The number of network volumes that `contents` lacks. Each needs plain disk space for its CREATE. */
+  readonly unlistedVolumes?: number | undefined;
 }
 
 /** The resources that must be added to a reservation. */
@@ -98,7 +102,7 @@ export function assignReservedPorts(
 
 /** Returns the existing volumes that are smaller than `spec` requires. */
 export function volumeGrowthOf(spec: TaskTemplate, { volumes }: ReservationContents): readonly VolumeGrowth[] {
-  return persistentVolumesOf(spec).flatMap(({ containerPath, persistent }) => {
+  return localVolumesOf(spec).flatMap(({ containerPath, persistent }) => {
     const volume = volumes.get(containerPath);
     if (volume === undefined) return [];
     const milli = toMilli(persistent.size) - scalarToMilli(volume);
@@ -113,7 +117,7 @@ export function shortfallOf(spec: TaskTemplate, sizing: ReservationSizing): Shor
   const ports = assignReservedPorts(spec, sizing)
     .filter((port) => port !== null)
     .filter((port) => port === undefined || !contents.ports.includes(port));
-  const newVolumes = persistentVolumesOf(spec).filter(({ containerPath }) => !contents.volumes.has(containerPath));
+  const newVolumes = localVolumesOf(spec).filter(({ containerPath }) => !contents.volumes.has(containerPath));
   return scalars.size + ports.length + newVolumes.length === 0 ? undefined : { scalars, ports, newVolumes };
 }
 
@@ -135,13 +139,15 @@ export function surplusOf(sizing: ReservationSizing): Surplus | undefined {
   return scalars.size + ports.length === 0 ? undefined : { scalars, ports };
 }
 
-function requiredScalarsOf(spec: TaskTemplate, { contents, specs }: ReservationSizing): ScalarAmounts {
+function requiredScalarsOf(spec: TaskTemplate, sizing: ReservationSizing): ScalarAmounts {
+  const { contents, specs, unlistedVolumes = 0 } = sizing;
   const scalars = taskScalarsOf(spec);
   const growth = volumeGrowthOf(spec, contents);
   // Growth is permanent, so it must not consume the sandbox disk that a rollback needs.
   if (growth.length > 0)
     scalars.set(ROOT_DISK, Math.max(...[spec, ...specs].map((one) => resourceProfileOf(one).amounts.disk)));
   for (const { milli, volume } of growth) add(scalars, scalarKeyOf(volume), milli);
+  add(scalars, ROOT_DISK, toMilli(unlistedVolumes * NETWORK_VOLUME_DISK_MB));
   return scalars;
 }
 

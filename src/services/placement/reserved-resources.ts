@@ -75,6 +75,11 @@ export function parseOperationId(
   return step && { step, uuid: id.slice(step.length + 1) };
 }
 
+/** Returns the persistence id of an instance's own volume. */
+export function formatVolumeId(instanceId: string, containerPath: string): string {
+  return formatPersistenceId(appIdFromInstanceId(instanceId), containerPath, uuidOf(instanceId));
+}
+
 /** Turns each of `disks` into the instance's volume with the same index. */
 export function toVolumeResources(
   disks: readonly mesos.Resource[],
@@ -83,7 +88,7 @@ export function toVolumeResources(
 ): readonly mesos.Resource[] {
   return volumes.map(({ containerPath }, i) => {
     const resource = assertPresent(disks[i], 'each volume must have a disk');
-    const id = formatPersistenceId(appIdFromInstanceId(instanceId), containerPath, uuidOf(instanceId));
+    const id = formatVolumeId(instanceId, containerPath);
     const volume = { container_path: containerPath, mode: 'RW' } as const;
     return { ...resource, disk: { ...resource.disk, persistence: { id }, volume } };
   });

@@ -9,8 +9,9 @@ import { type AgentFeature, findMissingForPrivatePorts, lacksFeature } from '../
 import { scopeKey } from '../../wire/scopes.js';
 import type { OfferRejectionReason } from '../records/queues.js';
 import type { TaskTemplate } from '../spec/app-spec.js';
-import { isResidentApp, persistentVolumesOf, withMinimumCpus } from '../spec/app-traits.js';
+import { isResidentApp, withMinimumCpus } from '../spec/app-traits.js';
 import type { Constraint, PersistentVolume } from '../spec/common-spec.js';
+import { agentVolumesOf } from '../spec/network-volumes.js';
 import { sharedVolumesOf } from '../spec/shared-volumes.js';
 import type { AgentProperties } from './field-value.js';
 import { agentMeetsConstraint, isAgentOnlyConstraint } from './fixed-constraints.js';
@@ -71,7 +72,7 @@ export function resourceProfileOf(spec: TaskTemplate): ResourceProfile {
 function buildProfile(spec: TaskTemplate): ResourceProfile {
   const ports = hostPortRequirements(spec).filter((need) => need !== null);
   const roles = spec.acceptedResourceRoles;
-  const volumes = persistentVolumesOf(spec).map(({ persistent }) => persistent);
+  const volumes = agentVolumesOf(spec).map(({ persistent }) => persistent);
   const isUnrestricted = spec.gpus > 0 || spec.labels[GPU_LABEL]?.toLowerCase() === 'unrestricted';
   const profile = {
     role: spec.role,

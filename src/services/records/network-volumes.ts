@@ -2,6 +2,7 @@
 
 import type { ProviderVolume } from '../../wire/csi-controller.js';
 import type { MountFault, StringMap } from '../../wire/network-volumes.js';
+import type { InstancePlacement } from './instances.js';
 import type { StorageClass } from './storage-classes.js';
 
 /** What the scheduler is doing with a volume. It stores each step before it makes that step's call. */
@@ -31,6 +32,8 @@ export interface NetworkVolume extends Pick<StorageClass, 'fsType' | 'parameters
   /** The largest size that a definition has asked for, in MB. */
   readonly size: number;
   readonly step: NetworkVolumeStep;
+  /** The name that CreateVolume is called with, so that a repeated call finds the same volume. */
+  readonly providerName: string;
   /** Undefined until CreateVolume has succeeded. */
   readonly provider?: ProviderVolume | undefined;
   /** The size and place that CreateVolume was called with. A repeated call must have the same. */
@@ -39,12 +42,19 @@ export interface NetworkVolume extends Pick<StorageClass, 'fsType' | 'parameters
   readonly nodeIds?: readonly string[] | undefined;
   /** The nodes from which the volume was detached most recently, where a late call may have attached it again. */
   readonly formerNodeIds?: readonly string[] | undefined;
+  /** Set from the success of the attach until the volume is mounted. */
   readonly publishContext?: StringMap | undefined;
   /** The epoch of the last confirmed mount. */
   readonly epoch?: number | undefined;
   /** The epoch of the mount that is being attempted. */
   readonly nextEpoch?: number | undefined;
-  /** True from `volume adopt` until the first confirmed mount. */
+  /** The cluster's number of snapshot restores when the volume's holder was last known. Undefined means 0. */
+  readonly restoreCount?: number | undefined;
+  /** True once an operator has deleted this volume alone. */
+  readonly isReleased?: true | undefined;
+  /** The volume that `volume adopt` has named. It replaces `provider` once that is detached. */
+  readonly successor?: ProviderVolume | undefined;
+  /** True from the replacement by `successor` until the first confirmed mount. */
   readonly isAdopted?: true | undefined;
   /** The agents on which the volume has failed to mount since it was last held. */
   readonly failedAgentIds?: readonly string[] | undefined;
@@ -107,6 +117,7 @@ interface NetworkFacts {
   readonly networkVolumes?: readonly NetworkVolume[] | undefined;
   readonly move?: ReservationMove | undefined;
   readonly isStranded?: true | undefined;
+  readonly place: Pick<InstancePlacement, 'volumes'>;
 }
 
 /** Whether an agent may have the volume mounted, so that no other may get it without a proof. */
@@ -122,9 +133,27 @@ export function networkStateOf({ isStranded }: NetworkFacts, volume: NetworkVolu
  * Returns why no task may start on a reservation with network volumes: its agent may still have them mounted and is out of
  * contact, they are on their way to another agent, one does not have the expected data, or one is not mounted yet.
  */
-export function findNetworkHold({ isStranded, move, networkVolumes = [] }: NetworkFacts) {
+export function findNetworkHold({ isStranded, move, networkVolumes = [], place }: NetworkFacts) {
   if (isStranded) return 'stranded';
-  if (networkVolumes.some(({ failure }) => failure?.fault === 'wrong-data')) return 'wrong-data';
+  // A volume that an update adds holds nothing before its CREATE, so that the previous definition can still start.
+  const needed = networkVolumes.filter(
+    (one) => !one.isReleased && (one.epoch ?? (mayBeMounted(one) || place.volumes?.some(({ id }) => id === one.id))),
+  );
+  if (needed.some(({ failure }) => failure?.fault === 'wrong-data')) return 'wrong-data';
   if (move?.isLeaving) return 'moving';
-  return networkVolumes.every(({ step }) => step === 'held') ? undefined : 'unmounted';
+  return needed.every(({ step, successor }) => step === 'held' && successor === undefined) ? undefined : 'unmounted';
+}
+
+/** Records a failure. A repeated one keeps its start. `now` is in Unix ms. */
+export function withFailure(
+  volume: NetworkVolume,
+  failure: Omit<NetworkVolumeFailure, 'since'>,
+  now: number,
+): NetworkVolume {
+  const since = volume.failure?.operation === failure.operation ? volume.failure.since : now;
+  return { ...volume, failure: { ...failure, since } };
+}
+
+export function withoutFailure(volume: NetworkVolume, operation: NetworkVolumeFailure['operation']): NetworkVolume {
+  return volume.failure?.operation === operation ? { ...volume, failure: undefined } : volume;
 }

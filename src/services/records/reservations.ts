@@ -183,6 +183,8 @@ export interface ReservationStatus extends Reservation {
   readonly losses?: readonly OpenLoss[] | undefined;
   /** True if the agent is unreachable or gone, and may still have one of the network volumes mounted. */
   readonly isStranded?: true | undefined;
+  /** True if the reservation moves with network volumes, and has no data on its agent. */
+  readonly isMovable?: true | undefined;
   /** Set while the reservation has to move, and has nowhere to go. */
   readonly moveObstacle?: MoveObstacle | undefined;
   /** Set while the reservation is too small for its app. */
@@ -241,6 +243,11 @@ export function dataHoldOf(reservation: ReservationStatus) {
   if (reservation.isImporting) return 'importing';
   if (reservation.unrestoredVolumes?.length) return 'unrestored';
   return reservation.losses?.find(({ isHeld }) => isHeld)?.kind;
+}
+
+/** Returns the agent that has the reservation, or to which it is moving. */
+export function targetAgentIdOf({ move, place }: Reservation): string {
+  return (move ?? place).agentId;
 }
 
 /** Whether the reservation is retained even if no app has its `appId`. */

@@ -13,13 +13,23 @@ export function volumeClassOf({ volumeClasses }: Pick<Workload, 'volumeClasses'>
   return volumeClasses !== undefined && Object.hasOwn(volumeClasses, name) ? volumeClasses[name] : undefined;
 }
 
+/** Returns the workload's own volumes, each with the size that it takes on its agent. */
+export function agentVolumesOf(workload: Workload): ReturnType<typeof persistentVolumesOf> {
+  return persistentVolumesOf(workload).map((one) =>
+    volumeClassOf(workload, one.containerPath)
+      ? { ...one, persistent: { ...one.persistent, size: NETWORK_VOLUME_DISK_MB } }
+      : one,
+  );
+}
+
+/** Returns the workload's own volumes without a class. */
+export function localVolumesOf(workload: Workload): ReturnType<typeof persistentVolumesOf> {
+  return persistentVolumesOf(workload).filter(({ containerPath }) => !volumeClassOf(workload, containerPath));
+}
+
 /** Returns the disk space in MB that the workload's own volumes take on its agent. */
 export function volumeDiskOf(workload: Workload): number {
-  return persistentVolumesOf(workload).reduce(
-    (sum, { containerPath, persistent }) =>
-      sum + (volumeClassOf(workload, containerPath) ? NETWORK_VOLUME_DISK_MB : persistent.size),
-    0,
-  );
+  return agentVolumesOf(workload).reduce((sum, { persistent }) => sum + persistent.size, 0);
 }
 
 /**
@@ -36,7 +46,7 @@ export function listLocalData(workload: Workload, classOfShared: SharedClassLook
   const isWritten = (volume: string) =>
     pod?.containers.some(({ volumeMounts }) => volumeMounts.some(({ name, readOnly }) => name === volume && !readOnly));
   return [
-    ...persistentVolumesOf(workload).flatMap(({ containerPath: name }) => (volumeClassOf(workload, name) ? [] : name)),
+    ...localVolumesOf(workload).map(({ containerPath }) => containerPath),
     ...sharedVolumesOf(workload).filter((volume) => classOfShared(volume) === undefined),
     ...(container?.volumes ?? []).flatMap((one) =>
       'external' in one && one.external.options['dvdi/driver'] === 'local' ? one.external.name : [],

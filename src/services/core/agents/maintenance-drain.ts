@@ -124,6 +124,7 @@ function scheduleDrain(context: ServicesContext, { id, unavailableAt }: Schedule
 /** Starts a scan that marks the agent's instances. One scan covers all agents that change in the meantime. */
 function markAll(context: ServicesContext, agentId: string): void {
   context.leavingAgents.add(agentId);
+  context.volumes.storage.invalidate();
   followAgents(context, [agentId]);
   context.incrementalWork.begin('leaving', mark(context));
 }
@@ -177,6 +178,7 @@ export function evacuateAgent(context: ServicesContext, agentId: string, action:
   if (agent === undefined || isActive(agent))
     return { type: 'refused', status: 409, message: `cannot evacuate ${agentId}: it is not a deactivated agent` };
   context.evacuatingAgents.add(agentId);
+  context.volumes.storage.invalidate();
   if (action === 'move') stopMembers(context, agentId);
   for (const found of appsOnAgent(state, agentId)) {
     const appEntry = state.appEntry(found.app.spec.id);
@@ -195,9 +197,10 @@ export function evacuateAgent(context: ServicesContext, agentId: string, action:
 function stopMembers(context: ServicesContext, agentId: string): void {
   const { now, state } = context;
   const apps = [...state.apps.values()].filter(({ spec }) => spec.hasMembers === true);
+  const movesWithVolumes = ({ id }: Instance) => state.moveStatuses.get(id)?.isMovable === true;
   const found = appsOnAgent(state, agentId, apps).map(({ app, instances }) => ({
     app,
-    members: instances.filter(isStoppable),
+    members: instances.filter((one) => isStoppable(one) && !movesWithVolumes(one)),
   }));
   if (found.some(({ app, members }) => findMissingMember(state, app, members, now.unixMs) !== undefined)) return;
   for (const { app, members } of found) {

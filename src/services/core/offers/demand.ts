@@ -21,6 +21,7 @@ import type { AppEntry } from '../state/app-entry.js';
 import { type InstanceStatus, type InstancesByStatus, PLACED_STATUSES } from '../state/instance-index.js';
 import { launchKeyOf } from '../state/launch-failures.js';
 import { memberIndexOf } from '../state/member-indexes.js';
+import { findUnservedClass } from '../state/network-groups.js';
 import type { ServicesState } from '../state/services-state.js';
 import { listAwaitedHomes } from '../volumes/host-paths.js';
 import { reservationPlacementsOf } from '../volumes/residents.js';
@@ -211,7 +212,7 @@ function withOneVolumeCreator(demands: readonly PlacementDemand[]): readonly Pla
 function residentDemandOf(
   state: ServicesState,
   appEntry: AppEntry,
-  { hasMembers }: AppSpec,
+  { hasMembers, volumeClasses }: AppSpec,
   instances: ReadonlyMap<string, Instance>,
 ): Partial<PlacementDemand> {
   const tasks = waitingOf(instances, instances.size).flatMap((task) => {
@@ -230,8 +231,15 @@ function residentDemandOf(
     countsOf: undefined,
     placedCount: undefined,
     departing: [],
-    avoidedAgents: appEntry.avoidedAgents,
+    avoidedAgents:
+      volumeClasses === undefined || added.length === 0
+        ? appEntry.avoidedAgents
+        : new Set([...appEntry.avoidedAgents, ...listAgentsWithoutPlugins(state, Object.values(volumeClasses))]),
   };
+}
+
+function listAgentsWithoutPlugins(state: ServicesState, classNames: readonly string[]): readonly string[] {
+  return [...state.agents.values()].flatMap((agent) => (findUnservedClass(state, agent, classNames) ? agent.id : []));
 }
 
 export function buildAppOfferDemand(state: ServicesState, appEntry: AppEntry, monotonicMs: number): OfferDemand {

@@ -33,7 +33,7 @@ export function recordPlacements(context: ServicesContext, tasks: readonly Place
     const appEntry = state.appEntry(appIdFromInstanceId(placed.instanceId));
     const instance = appEntry?.instances.get(placed.instanceId);
     if (appEntry === undefined || instance === undefined) ofJobs.push(placed);
-    else markInstancePlaced(context, appEntry, instance, placed.place);
+    else if (!placed.isDeferred) markInstancePlaced(context, appEntry, instance, placed.place);
     if (instance !== undefined && placed.place.volumes !== undefined) recordLaunch(context, instance, placed.place);
     if (state.mountableVolumes.size > 0) recordSharedWrites(context, placed.task);
   }
@@ -66,7 +66,10 @@ export function batchByGang(
 export function buildAccept(tasks: readonly PlacedTask[], offerIdsOf: (id: string) => readonly string[]): AcceptEffect {
   const byOffer = groupBy(tasks, ({ offerId }) => offerId);
   const offerIds = [...byOffer.keys()].flatMap(offerIdsOf);
-  const taskIds = tasks.flatMap(({ group, task }) => group?.task_group.tasks ?? [task]).map((it) => it.task_id.value);
+  const launched = tasks.filter(({ isDeferred }) => !isDeferred);
+  const taskIds = launched
+    .flatMap(({ group, task }) => group?.task_group.tasks ?? [task])
+    .map((it) => it.task_id.value);
   const parts = byOffer.size > 1 ? Array.from(byOffer.values(), (own) => buildAccept(own, offerIdsOf)) : undefined;
   return { type: 'afterPersist', kind: 'accept', offerIds, operations: launchesOf(tasks), taskIds, parts };
 }
@@ -76,8 +79,8 @@ export function buildAccept(tasks: readonly PlacedTask[], offerIdsOf: (id: strin
  * LAUNCH_GROUP per pod instance.
  */
 function launchesOf(tasks: readonly PlacedTask[]): mesos.Offer_Operation[] {
-  const task_infos = tasks.flatMap(({ group, task }) => (group === undefined ? [task] : []));
-  const groups = tasks.flatMap(({ group }) => group ?? []);
+  const task_infos = tasks.flatMap(({ group, isDeferred, task }) => (group === undefined && !isDeferred ? [task] : []));
+  const groups = tasks.flatMap(({ group, isDeferred }) => (isDeferred ? [] : (group ?? [])));
   return [
     ...tasks.flatMap(({ operations = [] }) => operations),
     ...(task_infos.length === 0 ? [] : [{ type: 'LAUNCH', launch: { task_infos } } as const]),

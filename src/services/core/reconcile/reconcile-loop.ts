@@ -110,6 +110,7 @@ function reconcileOne(context: ServicesContext, appId: string): number {
   else advanceRollout(context, appEntry);
   if (looping?.hasBeenReady === true) context.reconcileLater(appEntry, RECOVERY_CHECK_MS);
   if (isResident) context.volumes.resizer.review(context, appEntry);
+  if ((app.spec.volumeClasses ?? app.spec.sharedVolumes) !== undefined) context.volumes.storage.invalidate();
   const done = end.length + added;
   if (done === 0 && backlog.length === 0) appEntry.losses = 0;
   context.offerManager.appChanged(context, appId);

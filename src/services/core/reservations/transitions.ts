@@ -24,6 +24,8 @@
  * loss       none ── recordIdentities ──> open ── recordIdentities ──> accepted       (for each volume)
  *            open or accepted ── recordIdentities, recordImport ──> none
  *
+ * `core/storage/DESIGN.md` draws the steps of a network volume, and of a move.
+ *
  * A transition asserts only the states by which its callers select the record, and accepts any value of the others. An
  * unusual stored combination therefore cannot fail an assertion. Only a caller without that test can.
  *
@@ -34,9 +36,11 @@
 import { assert, assertPresent } from '../../../base/assert.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
 import type { DataVersion } from '../../../wire/volume-transfer.js';
+import { constraintValuesOf } from '../../placement/field-value.js';
 import type { SchedulerAgent } from '../../placement/scheduler-agent.js';
 import { formatInstanceId, uuidOf } from '../../records/instance-id.js';
 import type { Instance, InstancePlacement } from '../../records/instances.js';
+import { findNetworkHold, type NetworkVolume } from '../../records/network-volumes.js';
 import {
   dataVersionOf,
   type KnownIdentity,
@@ -169,7 +173,10 @@ export function markLost(context: ServicesContext, reservation: Reservation): vo
   const { jobs, state } = context;
   const hasData = presenceOf(reservation) === 'created' && holdsData(reservation) && hasCurrentData(reservation);
   const { appId } = reservation;
-  const waitsForData = state.apps.get(appId)?.spec.hasMembers === true || isProjectService(state, jobs, appId);
+  const waitsForData =
+    reservation.networkVolumes !== undefined ||
+    state.apps.get(appId)?.spec.hasMembers === true ||
+    isProjectService(state, jobs, appId);
   const isAwaited = hasData && (reservationUseOf(reservation) === 'kept' || waitsForData);
   putAndStop(context, { ...reservation, state: 'lost', isAwaited: isAwaited || undefined });
 }
@@ -220,9 +227,13 @@ export function releaseOrphan(context: ServicesContext, orphan: OrphanedReservat
   });
 }
 
-/** Deletes the record. Any volumes that still exist become orphans. */
+/**
+ * Deletes the record. Any volumes that still exist become orphans. It does nothing while the provider has a volume or
+ * a destination has resources, because nothing else would delete those.
+ */
 export function deleteReservationRecord(context: ServicesContext, reservation: Reservation): void {
   const { state, outbox, volumes } = context;
+  if (reservation.networkVolumes !== undefined || reservation.move !== undefined) return;
   state.reservations.delete(reservation);
   state.haveBackupInputsChanged = true;
   state.countRole(reservation.role, -1);
@@ -425,6 +436,75 @@ function putUnrestored(context: ServicesContext, reservation: Reservation, names
   requestNewOffers(context, reservation.appId);
 }
 
+/* ---------------------------------------------------------------- network volumes */
+
+/** Stores the volumes or the move, if they have changed. A shared volume has the size that its provider has granted. */
+export function recordNetworkState(
+  context: ServicesContext,
+  before: Reservation,
+  change: Pick<Reservation, 'move' | 'networkVolumes'>,
+): void {
+  const { move, networkVolumes: volumes = [] } = { ...before, ...change };
+  const networkVolumes = volumes.length > 0 ? volumes : undefined;
+  if (isDeepEqual([before.move, before.networkVolumes], [move, networkVolumes])) return;
+  const [first] = volumes;
+  const isGranted = before.size !== undefined && first?.step === 'held';
+  const size = isGranted ? Math.min(first.size, first.provider?.size ?? 0) : before.size;
+  const reservation = { ...before, move, networkVolumes, size, mayBeSplit: true } as const;
+  put(context, reservation);
+  if (findNetworkHold(before) !== findNetworkHold(reservation)) requestNewOffers(context, before.appId);
+  if (needsUnreserve(before) && (networkVolumes ?? move) === undefined)
+    context.volumes.scheduleReconciliation(context, 0);
+}
+
+export function recordNetworkVolume(context: ServicesContext, reservation: Reservation, volume: NetworkVolume): void {
+  const networkVolumes = reservation.networkVolumes?.map((one) => (one.id === volume.id ? volume : one));
+  recordNetworkState(context, reservation, { networkVolumes });
+}
+
+/** Removes a volume that its provider has deleted. */
+export function forgetNetworkVolume(context: ServicesContext, reservation: Reservation, { id }: NetworkVolume): void {
+  const networkVolumes = reservation.networkVolumes?.filter((one) => one.id !== id);
+  recordNetworkState(context, reservation, { networkVolumes });
+}
+
+/** Replaces a detached volume by its successor, and forgets what was known about its data. */
+export function recordAdoption(context: ServicesContext, reservation: Reservation, volume: NetworkVolume): void {
+  const { className, epoch, fsType, id, name, nextEpoch, parameters, plugin, providerName, restoreCount, size } =
+    volume;
+  const settings = {
+    className,
+    epoch,
+    fsType,
+    id,
+    name,
+    nextEpoch,
+    parameters,
+    plugin,
+    providerName,
+    restoreCount,
+    size,
+  };
+  const adopted = { ...settings, step: 'free', provider: volume.successor, isAdopted: true } as const;
+  put(context, {
+    ...reservation,
+    data: { id: context.options.uuid(), generation: Math.floor(context.now.unixMs) },
+    identities: reservation.identities?.filter((one) => one.id !== id),
+    isBlank: undefined,
+    networkVolumes: reservation.networkVolumes?.map((one) => (one.id === id ? adopted : one)),
+  });
+}
+
+/** Gives a reservation without local data its new agent, and ends its move. */
+export function recordArrival(context: ServicesContext, reservation: Reservation, agent: SchedulerAgent): void {
+  const { host, id: agentId, region, zone } = agent;
+  const values = constraintValuesOf(agent, Object.keys(reservation.place.values));
+  const place = { ...reservation.place, agentId, host, region, zone, values };
+  context.volumes.resizer.forget(context, reservation.instanceId);
+  put(context, { ...reservation, place, move: undefined, mayBeSplit: true });
+  requestNewOffers(context, reservation.appId);
+}
+
 /* ---------------------------------------------------------------- changes within a state */
 
 /** The fields that change on their own, and that no named state depends on. */
@@ -509,6 +589,7 @@ function put(context: ServicesContext, reservation: Reservation): void {
   if (before === undefined) state.countRole(reservation.role, 1);
   state.haveBackupInputsChanged ||= !isDeepEqual(before && backupInputsOf(before), backupInputsOf(reservation));
   putQuietly(context, reservation);
+  volumes.storage.invalidate();
   if (before !== undefined && !isDeepEqual(lossesOf(before), lossesOf(reservation))) {
     volumes.invalidateDemand();
     requestNewOffers(context, reservation.appId);

@@ -76,6 +76,15 @@ export function verifyReservation(context: ServicesContext, instanceId: string):
   volumes.invalidateDemand();
 }
 
+/** Whether agents may still be registering after a snapshot restore. */
+export function areAgentsReturning({ connectedForMs, state }: ServicesContext): boolean {
+  return (
+    !state.hasAgentList ||
+    connectedForMs < AGENT_RETURN_MS ||
+    [...state.agents.values()].some(({ isRecovered }) => isRecovered)
+  );
+}
+
 /** Updates the holds, and drops the records of copies that were deleted after the snapshot. */
 export function reviewRestoredReservations(context: ServicesContext): void {
   const { state } = context;
@@ -106,10 +115,7 @@ export function reviewRestoredReservations(context: ServicesContext): void {
         writtenAt: latestWriteOf(listVolumesOf(one)),
       })),
   ];
-  const areAgentsReturning =
-    !state.hasAgentList ||
-    context.connectedForMs < AGENT_RETURN_MS ||
-    [...state.agents.values()].some(({ isRecovered }) => isRecovered);
+  const isEarly = areAgentsReturning(context);
   const before = state.restoreRecord.holds;
   const holds = new Map<string, RestoreHold>();
   for (const reservation of unverified.filter((one) => isReservationRetained(one) && hasCurrentData(one))) {
@@ -121,7 +127,7 @@ export function reviewRestoredReservations(context: ServicesContext): void {
     }));
     const spec = state.apps.get(appId)?.spec;
     const paths = pathsOf(spec && persistentVolumesOf(spec));
-    if (areAgentsReturning || otherCopies.length > 0) holds.set(instanceId, { otherCopies, paths });
+    if (isEarly || otherCopies.length > 0) holds.set(instanceId, { otherCopies, paths });
   }
   state.restoreRecord.holds = holds;
   for (const id of new Set([...before.keys(), ...holds.keys()])) {

@@ -26,6 +26,7 @@ interface LossSources extends Pick<ServicesView, 'apps' | 'projects' | 'versions
 /** Returns the names of the reservation's volumes by persistence id, including those added since its last task. */
 export function volumeNamesOf({ inventory }: Pick<LossSources, 'inventory'>, reservation: Reservation) {
   const names = new Map(reservation.place.volumes?.map(({ containerPath, id }) => [id, containerPath]));
+  for (const { id, name } of reservation.networkVolumes ?? []) names.set(id, name);
   for (const [name, { disk }] of inventory.of(reservation)?.contents.volumes ?? [])
     if (disk?.persistence !== undefined) names.set(disk.persistence.id, name);
   return names;

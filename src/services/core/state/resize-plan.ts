@@ -40,10 +40,17 @@ export function runnableSpecsOf(appEntry: AppEntry, instanceId: string): readonl
 
 export function sizingOf(
   appEntry: AppEntry,
-  { instanceId, place }: Reservation,
+  reservation: Reservation,
   contents: ReservationContents,
 ): ReservationSizing {
-  return { contents, lastPorts: place.ports, specs: runnableSpecsOf(appEntry, instanceId) };
+  const specs = runnableSpecsOf(appEntry, reservation.instanceId);
+  const unlistedVolumes = countUnlistedVolumes(reservation, contents);
+  return { contents, lastPorts: reservation.place.ports, specs, unlistedVolumes };
+}
+
+/** Returns the number of the reservation's network volumes that have yet to be created from its plain disk space. */
+export function countUnlistedVolumes({ networkVolumes = [] }: Reservation, { volumes }: ReservationContents): number {
+  return networkVolumes.filter(({ isReleased, name }) => !isReleased && !volumes.has(name)).length;
 }
 
 /** Plans the changes of a reservation. `principal` is the framework's. */

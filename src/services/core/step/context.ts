@@ -154,6 +154,7 @@ export interface ClaimHandler extends Pick<ClaimsView, 'reasonOf'> {
 /** Keeps reservations and their records consistent. `ReservationReconciler` implements and documents the methods. */
 export interface ReservationHandler {
   readonly resizer: ResizeHandler;
+  readonly storage: StorageHandler;
   connected(context: ServicesContext): void;
   invalidateDemand(): void;
   findRunObstacle(context: ServicesContext, run: RunSpec): string | undefined;
@@ -161,6 +162,15 @@ export interface ReservationHandler {
   offered(context: ServicesContext, offers: readonly mesos.Offer[]): readonly mesos.Offer[];
   agentsChanged(context: ServicesContext, event: Extract<ServicesEvent, { readonly kind: 'agents' }>): void;
   scheduleReconciliation(context: ServicesContext, delayMs?: number): void;
+}
+
+/** Manages the volumes with a class. `StorageReconciler` implements and documents the methods. */
+export interface StorageHandler {
+  readonly searches: readonly VolumeSearch[];
+  invalidate(): void;
+  run(context: ServicesContext): boolean;
+  operationsFor(context: ServicesContext, offer: mesos.Offer): readonly mesos.Offer_Operation[];
+  handleResult(context: ServicesContext, event: Extract<ServicesEvent, { readonly kind: 'controller-result' }>): void;
 }
 
 /** Adjusts reservations to changed apps. `ReservationResizer` implements and documents the methods. */

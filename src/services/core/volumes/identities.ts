@@ -37,7 +37,8 @@ function differsOnlyInIdentities({ state }: ServicesContext, agent: SchedulerAge
   const { excludedScopes, isTeamRole, launchFault } = before;
   return (
     isSameForPlacement(before, { ...agent, excludedScopes, isTeamRole, launchFault }) &&
-    isDeepEqual([before.reserved, before.hasPendingOperations], [agent.reserved, agent.hasPendingOperations])
+    isDeepEqual([before.reserved, before.hasPendingOperations], [agent.reserved, agent.hasPendingOperations]) &&
+    isDeepEqual(before.storage, agent.storage)
   );
 }
 

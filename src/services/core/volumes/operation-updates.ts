@@ -11,6 +11,7 @@ import { recordVolumeEvent } from '../events/record-events.js';
 import { requestNewOffers } from '../reservations/reservation-users.js';
 import { deleteReservationRecord, markCreated, markFailed, markLost } from '../reservations/transitions.js';
 import type { AppEntry } from '../state/app-entry.js';
+import { isMovable } from '../state/network-groups.js';
 import { hasUnfinishedImport, isReservationLost, needsUnreserve, presenceOf } from '../state/reservation-states.js';
 import type { ServicesContext } from '../step/context.js';
 import { ACCEPT_TIMEOUT_MS, IMPORT_RESERVATION_TIMEOUT_MS } from './volume-requests.js';
@@ -50,6 +51,7 @@ function handleReservationOperation(
 /** Handles an agent that an operator has marked gone. Its disk may still return under another agent id. */
 function handleGone(context: ServicesContext, reservation: Reservation): void {
   if (needsUnreserve(reservation)) deleteReservationRecord(context, reservation);
+  else if (presenceOf(reservation) === 'created' && isMovable(context.state, reservation)) return;
   else if (!isReservationLost(reservation)) handleLoss(context, reservation);
 }
 
@@ -78,7 +80,8 @@ function handleFreeing(
 function handleUnknown(context: ServicesContext, reservation: Reservation): void {
   const { state } = context;
   const instance = state.instance(reservation.instanceId);
-  if (hasUnfinishedImport(reservation) || sharedVolumeIn(reservation)) expireTasklessReservation(context, reservation);
+  if (hasUnfinishedImport(reservation) || sharedVolumeIn(reservation) || reservation.networkVolumes)
+    expireTasklessReservation(context, reservation);
   else if (instance?.task?.state === 'TASK_RUNNING') markCreated(context, reservation);
   else if (instance?.place !== undefined) return;
   else if (!state.agents.has(reservation.place.agentId)) handleLoss(context, reservation);
@@ -95,14 +98,15 @@ function expireTasklessReservation(context: ServicesContext, reservation: Reserv
   if (unixMs < reservation.createdAt + (isImporting ? IMPORT_RESERVATION_TIMEOUT_MS : ACCEPT_TIMEOUT_MS)) return;
   // If the agent has the volume, mark it as created. The record may come from a snapshot taken just before the agent's
   // confirmation.
-  if (reservation.size !== undefined && context.state.inventory.of(reservation)?.contents.volumes.size === 1) {
+  const entry = context.state.inventory.of(reservation);
+  const { networkVolumes, place, size } = reservation;
+  const localCount = (place.volumes?.length ?? 0) - (networkVolumes?.length ?? 0);
+  if ((size ?? networkVolumes) !== undefined && entry !== undefined && entry.contents.volumes.size >= localCount) {
     markCreated(context, reservation);
     return;
   }
   const fallback =
-    reservation.place.volumes === undefined
-      ? 'the agent has offered no resources'
-      : 'the request did not reach the agent';
+    place.volumes === undefined ? 'the agent has offered no resources' : 'the request did not reach the agent';
   // Set a reason only for imports. For a project's volume it would delay retries on this agent, although the request
   // may just have been lost in a takeover.
   markFailed(context, reservation, isImporting ? (reservation.reason ?? fallback) : undefined);

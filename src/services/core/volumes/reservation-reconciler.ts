@@ -21,6 +21,7 @@ import {
 } from '../../placement/reserved-resources.js';
 import type { SchedulerAgent } from '../../placement/scheduler-agent.js';
 import { outlivesApp, type Reservation } from '../../records/reservations.js';
+import { isDeepEqual } from '../../spec/configuration.js';
 import type { RunSpec } from '../../spec/job-spec.js';
 import { projectNameOf } from '../../spec/project-spec.js';
 import { sharedVolumesOf } from '../../spec/shared-volumes.js';
@@ -30,6 +31,7 @@ import { isVolumeMounted, requestNewOffers } from '../reservations/reservation-u
 import { deleteReservationRecord, recover, updateDetails } from '../reservations/transitions.js';
 import { AGENT_RETURN_MS, reviewRestoredReservations } from '../restore/restored-reservations.js';
 import { findBackupObstacle } from '../state/backup-jobs.js';
+import { isMovable } from '../state/network-groups.js';
 import { isInventoryConfirmed } from '../state/reservation-inventory.js';
 import {
   holdsData,
@@ -38,7 +40,7 @@ import {
   presenceOf,
   reservationUseOf,
 } from '../state/reservation-states.js';
-import type { ReservationHandler, ServicesContext } from '../step/context.js';
+import type { ReservationHandler, ServicesContext, StorageHandler } from '../step/context.js';
 import { findMountConflict } from '../validation/shared-volume-changes.js';
 import { readIdentityReports } from './identities.js';
 import { OperationAttempts } from './operation-attempts.js';
@@ -62,7 +64,10 @@ export class ReservationReconciler implements ReservationHandler {
   #isDemandStale = false;
   #nextReconciliation: { readonly timer: TimerHandle; readonly atMs: number } | undefined;
 
+  constructor(readonly storage: StorageHandler) {}
+
   connected(context: ServicesContext): void {
+    this.storage.invalidate();
     if (context.state.reservations.size === 0) return;
     this.scheduleReconciliation(context);
     if (!context.state.restoreRecord.hasCountedRestore) return;
@@ -82,6 +87,7 @@ export class ReservationReconciler implements ReservationHandler {
   /** Marks the set of roles that need offers as outdated. */
   invalidateDemand(): void {
     this.#isDemandStale = true;
+    this.storage.invalidate();
   }
 
   /**
@@ -96,7 +102,7 @@ export class ReservationReconciler implements ReservationHandler {
 
   /** Updates the roles that need offers. Called once per step, before placement. */
   run(context: ServicesContext): void {
-    if (!this.#isDemandStale) return;
+    if (!this.storage.run(context) && !this.#isDemandStale) return;
     reviewRestoredReservations(context);
     freeEmptyOrphans(context);
     this.#isDemandStale = false;
@@ -116,6 +122,7 @@ export class ReservationReconciler implements ReservationHandler {
       ...imports.map((one) => ({ ...searchFor(one), room: roomForImport(context, one) })),
       ...sought.map(searchFor),
       ...this.#shared.review(context),
+      ...this.storage.searches,
     ]);
     for (const reservation of all) this.#freeWithoutOffer(context, reservation);
   }
@@ -147,6 +154,7 @@ export class ReservationReconciler implements ReservationHandler {
       let operations: readonly mesos.Offer_Operation[] = [...reservedResourcesByInstance(offer)].flatMap(
         ([id, reserved]) => this.#operationsFor(context, offer, id, reserved),
       );
+      if (operations.length === 0) operations = this.storage.operationsFor(context, offer);
       if (operations.length === 0) operations = this.resizer.operationsFor(context, offer);
       for (const id of this.#imports) if (operations.length === 0) operations = reserveForImport(context, id, offer);
       if (operations.length === 0) operations = this.#shared.operationsFor(context, offer);
@@ -174,7 +182,7 @@ export class ReservationReconciler implements ReservationHandler {
     if (isCopy(context, reservation, offer)) return [];
     if (presenceOf(reservation) !== 'released' && resources.some(isVolume)) {
       if (resources.some((one) => isUsedVolume(reservation, one))) handleOfferedVolumes(context, reservation, offer);
-      const others = reservationUseOf(reservation) === 'kept' ? resources.filter((one) => !isVolume(one)) : [];
+      const others = mayTrim(reservation) ? resources.filter((one) => !isVolume(one)) : [];
       if (others.length === 0 || !this.#claimAttempt(context, `${id} kept`, others)) return [];
       updateDetails(context, context.state.reservations.get(id) ?? reservation, { mayBeSplit: true });
       return buildUnreserveOperations(others);
@@ -213,6 +221,10 @@ export class ReservationReconciler implements ReservationHandler {
   agentsChanged(context: ServicesContext, event: Extract<ServicesEvent, { readonly kind: 'agents' }>): void {
     const { state } = context;
     const { changed, gone } = event;
+    this.storage.invalidate();
+    const hasNewNodes = ({ id, storage }: SchedulerAgent) =>
+      storage !== undefined && !isDeepEqual(storage.nodes, state.agents.get(id)?.storage?.nodes);
+    if (state.storageClasses.size > 0 && changed.some(hasNewNodes)) context.offerManager.reconsiderOffers();
     const concernsProjects = () =>
       state.projects.size > 0 && (event.isWhole || gone.length > 0 || !changed.every((one) => isRoutine(context, one)));
     // Check the inventory both before and after the event, which may add or remove a volume.
@@ -334,9 +346,13 @@ function deletedResourcesOf({ state }: ServicesContext, reservation: Reservation
 
 /** Whether a reservation that is retained only for its data still holds non-volume resources, which should be freed. */
 function needsTrim({ state }: ServicesContext, reservation: Reservation): boolean {
-  return (
-    reservationUseOf(reservation) === 'kept' && state.inventory.of(reservation)?.resources.every(isVolume) === false
-  );
+  return mayTrim(reservation) && state.inventory.of(reservation)?.resources.every(isVolume) === false;
+}
+
+/** A network volume that is not mounted needs the plain disk space. */
+function mayTrim(reservation: Reservation): boolean {
+  const { networkVolumes = [] } = reservation;
+  return reservationUseOf(reservation) === 'kept' && networkVolumes.every(({ step }) => step === 'held');
 }
 
 /** Whether the record of a failed or released reservation can be dropped without leaving an orphan on a listed agent. */
@@ -378,11 +394,14 @@ function isOutOfReach({ state }: ServicesContext, { instanceId }: Reservation): 
 
 /**
  * Whether offered resources only share the reservation's labels. They are then in another role, or on a copy of its disk.
- * Another agent id can be the same disk only if the original agent is not connected.
+ * Another agent id can be the same disk only if the original agent is not connected. A reservation that can move leaves
+ * resources on other agents, so `core/storage` follows its mounts instead.
  */
-function isCopy({ state }: ServicesContext, { place, role, wasOrphan }: Reservation, offer: mesos.Offer): boolean {
+function isCopy({ state }: ServicesContext, reservation: Reservation, offer: mesos.Offer): boolean {
+  const { move, place, role, wasOrphan } = reservation;
   if ((offer.allocation_info?.role ?? role) !== role) return true;
   if (offer.agent_id.value === place.agentId) return false;
+  if (move !== undefined || isMovable(state, reservation)) return true;
   const original = state.agents.get(place.agentId);
   return wasOrphan === true || (original !== undefined && original.isAway !== true);
 }

@@ -90,7 +90,8 @@ export class ReservationResizer implements ResizeHandler {
   review(context: ServicesContext, appEntry: AppEntry): void {
     const { state } = context;
     for (const reservation of state.reservations.of(appEntry.app.spec.id)) {
-      if (presenceOf(reservation) !== 'created') continue;
+      if (reservation.move?.isLeaving) this.forget(context, reservation.instanceId);
+      if (presenceOf(reservation) !== 'created' || reservation.move?.isLeaving) continue;
       const entry = state.inventory.of(reservation);
       const before = state.resizes.get(reservation.instanceId);
       if (entry === undefined) this.forget(context, reservation.instanceId);
@@ -164,7 +165,7 @@ export class ReservationResizer implements ResizeHandler {
     });
     for (const { entry, reservation } of candidates.sort((a, b) => compareByPreference(a.reservation, b.reservation))) {
       const appEntry = state.appEntry(reservation.appId);
-      if (appEntry === undefined || !this.isSettled(context, reservation)) continue;
+      if (appEntry === undefined || reservation.move?.isLeaving || !this.isSettled(context, reservation)) continue;
       const progress = this.#progressOf(appEntry, reservation.instanceId);
       const plan = planForOffer(offer, entry, (contents) =>
         planResize(appEntry, reservation, contents, state.principal),

@@ -4,10 +4,14 @@
  */
 
 import { contentsUsedBy, fitsReservation, shortfallOf } from '../../placement/reservation-sizing.js';
+import { agentSuitsProfile, resourceProfileOf } from '../../placement/resource-profile.js';
 import type { Instance } from '../../records/instances.js';
 import type { Reservation } from '../../records/reservations.js';
+import { persistentVolumesOf } from '../../spec/app-traits.js';
+import { volumeClassOf } from '../../spec/network-volumes.js';
 import { put } from '../instances/instances.js';
 import type { AppEntry } from '../state/app-entry.js';
+import { isMovable } from '../state/network-groups.js';
 import { sizingOf } from '../state/resize-plan.js';
 import type { ServicesContext } from '../step/context.js';
 import { isFallbackUnsafe } from './safe-fallback.js';
@@ -19,7 +23,20 @@ import { isFallbackUnsafe } from './safe-fallback.js';
 export function awaitsResize(context: ServicesContext, appEntry: AppEntry, instance: Instance): boolean {
   const reservation = context.state.reservations.get(instance.id);
   if (reservation === undefined || instance.configId === appEntry.app.lastConfigChangeAt) return false;
+  if (instance.phase !== 'waiting' && awaitsStorage(context, appEntry, reservation)) return true;
   return !mayReplace(context, appEntry, instance, reservation);
+}
+
+/** Whether the current definition needs a move, or a network volume that is new or larger. `core/storage` then goes first. */
+function awaitsStorage({ state }: ServicesContext, { app: { spec } }: AppEntry, reservation: Reservation): boolean {
+  const isPending = persistentVolumesOf(spec).some(({ containerPath, persistent }) => {
+    if (volumeClassOf(spec, containerPath) === undefined) return false;
+    const { failure, provider, step } = reservation.networkVolumes?.find(({ name }) => name === containerPath) ?? {};
+    return step !== 'held' || ((provider?.size ?? 0) < persistent.size && failure?.operation !== 'expand');
+  });
+  const agent = state.agents.get(reservation.place.agentId);
+  const isExcluded = agent !== undefined && !agentSuitsProfile(resourceProfileOf(spec), agent, agent, state.region);
+  return isPending || (isExcluded && isMovable(state, reservation));
 }
 
 function mayReplace(

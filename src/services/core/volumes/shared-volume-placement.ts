@@ -20,6 +20,7 @@ import { projectNameOf } from '../../spec/project-spec.js';
 import { formatPersistenceId } from '../../spec/rules/resident-rules.js';
 import { splitSharedVolume } from '../../spec/shared-volumes.js';
 import { recordCreateRequest } from '../reservations/transitions.js';
+import { findUnservedClass, sharedClassOf, sharedDiskOf } from '../state/network-groups.js';
 import { agentBlockingReason } from '../state/reservation-index.js';
 import { isReservationRetained } from '../state/reservation-states.js';
 import type { ServicesState } from '../state/services-state.js';
@@ -35,6 +36,9 @@ export function findAgentMismatch(state: ServicesState, agent: SchedulerAgent, s
   const obstacle = agentBlockingReason(agent, state.unixMs);
   if (obstacle !== undefined) return describeAgentObstacle(obstacle, agent.full);
   if (agent.features?.['shared-volumes'] === false) return 'needs an upgrade to 0.3.0 or later';
+  const classes = [...(set?.volumes.keys() ?? [])].flatMap((volume) => sharedClassOf(state, volume) ?? []);
+  const unserved = findUnservedClass(state, agent, classes);
+  if (unserved !== undefined) return `lacks the plugin of storage class ${unserved}`;
   const app = set?.apps.find((spec) => !agentSuitsProfile(resourceProfileOf(spec), agent, agent, state.region));
   if (app !== undefined) return `does not meet the constraints or requirements of ${app.id.slice(1)}`;
   const ofJobs = set?.jobs.flatMap(({ constraints }) => constraints).filter(isAgentOnlyConstraint) ?? [];
@@ -102,16 +106,21 @@ export function takeDisk({ resources = [] }: mesos.Offer, sizeMb: number): mesos
   return { ...assertPresent(disk, 'a sufficient offer has a root disk'), scalar: { value: sizeMb } };
 }
 
-/** Stores the copy of a shared volume with its persistence id, and returns its RESERVE and CREATE. */
+/**
+ * Stores the copy of a shared volume with its persistence id, and returns its RESERVE and CREATE.
+ * A volume with a class is created later, once it is attached.
+ */
 export function createSharedVolume(context: ServicesContext, offer: mesos.Offer, reservation: Reservation) {
-  const { framework, principal } = context.state;
+  const { state } = context;
+  const { framework, principal } = state;
   const { appId, instanceId, place, role, size = 0 } = reservation;
   const { name, project } = splitSharedVolume(appId.slice(1));
   const persistence = { id: formatPersistenceId(project, name, uuidOf(instanceId)) };
   const volume = { container_path: name, mode: 'RW' } as const;
-  const resources = [{ ...takeDisk(offer, size), disk: { persistence, volume }, shared: {} }];
-  const volumes = placedVolumesOf(resources);
-  recordCreateRequest(context, reservation, { ...place, volumes });
+  const disk = takeDisk(offer, sharedDiskOf(state, appId.slice(1), size));
+  const created = { ...disk, disk: { persistence, volume }, shared: {} };
+  const resources = [sharedClassOf(state, appId.slice(1)) === undefined ? created : disk];
+  recordCreateRequest(context, reservation, { ...place, volumes: placedVolumesOf([created]) });
   context.volumes.scheduleReconciliation(context);
   return buildReserveOperations(resources, { frameworkId: framework.id ?? '', instanceId, principal, role }).operations;
 }

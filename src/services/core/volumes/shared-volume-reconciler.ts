@@ -13,6 +13,7 @@ import { isDeepEqual } from '../../spec/configuration.js';
 import { sharedVolumesOf, splitSharedVolume } from '../../spec/shared-volumes.js';
 import { requestNewOffers } from '../reservations/reservation-users.js';
 import { newReservation, updateDetails } from '../reservations/transitions.js';
+import { sharedDiskOf } from '../state/network-groups.js';
 import { agentBlockingReason } from '../state/reservation-index.js';
 import { isInventoryConfirmed } from '../state/reservation-inventory.js';
 import { presenceOf } from '../state/reservation-states.js';
@@ -160,7 +161,8 @@ function smallVolumesOf({ state }: ServicesContext, { volumes }: VolumeSet) {
   return [...volumes].flatMap(([volume, size]) => {
     const copy = state.reservations.currentCopyOf(volume);
     const lacking = Math.max(size, copy?.wantedSize ?? 0) - (copy?.size ?? size);
-    return copy !== undefined && presenceOf(copy) === 'created' && lacking > 0 ? { copy, lacking, volume } : [];
+    const isLocal = copy !== undefined && copy.networkVolumes === undefined;
+    return isLocal && presenceOf(copy) === 'created' && lacking > 0 ? { copy, lacking, volume } : [];
   });
 }
 
@@ -169,7 +171,7 @@ function roomForNewSet(context: ServicesContext, set: VolumeSet): VolumeRoom | u
   const missing = missingVolumesOf(context, set);
   const [[name] = []] = missing;
   if (name === undefined || anchorsOf(context.state, set.volumes.keys(), set.apps).length > 0) return undefined;
-  const diskMb = missing.reduce((sum, [, size]) => sum + size, 0);
+  const diskMb = missing.reduce((sum, [volume, size]) => sum + sharedDiskOf(context.state, volume, size), 0);
   const room = roomForSet(context.state, findRequiredAgent(context, set) ?? '', diskMb, set);
   return { ...room, id: `/${name}`, key: `volume ${name}` };
 }
@@ -191,9 +193,9 @@ function createMissingVolumes(context: ServicesContext, offer: mesos.Offer, set:
   const agent = state.agents.get(offer.agent_id.value);
   const [anchor] = anchorsOf(state, set.volumes.keys(), set.apps);
   const wantedId = findRequiredAgent(context, set) ?? agent?.id;
-  if (missing.length === 0 || agent === undefined || wantedId !== agent.id) return [];
+  if (missing.length === 0 || agent === undefined || wantedId !== agent.id || anchor?.move) return [];
   const failed = missing.map(([volume]) => awaitRetry(context, volume, agent.id)).find(Boolean);
-  const diskMb = missing.reduce((sum, [, size]) => sum + size, 0);
+  const diskMb = missing.reduce((sum, [volume, size]) => sum + sharedDiskOf(context.state, volume, size), 0);
   const shortage = failed
     ? `failed to create it: ${failed}`
     : findSetShortage(context, offer, { diskMb, set: anchor === undefined ? set : undefined });

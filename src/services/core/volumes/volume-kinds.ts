@@ -4,7 +4,7 @@
  * Invariant: instances of different kinds never run together, and a change of kind releases no reservation that has data.
  */
 
-import type { Reservation } from '../../records/reservations.js';
+import { type Reservation, targetAgentIdOf } from '../../records/reservations.js';
 import type { AppSpec } from '../../spec/app-spec.js';
 import { volumeKindOf } from '../../spec/app-traits.js';
 import { sharedVolumesOf } from '../../spec/shared-volumes.js';
@@ -59,14 +59,15 @@ function alignReservations(context: ServicesContext, appEntry: AppEntry): void {
  * shared volumes. A stopped app's reservations are not surplus.
  */
 function isUseless({ state }: ServicesContext, appEntry: AppEntry, reservation: Reservation): boolean {
-  const { instanceId, place } = reservation;
+  const { instanceId } = reservation;
   const { spec } = appEntry.app;
   const instance = appEntry.instances.get(instanceId);
   if (instance !== undefined && instance.phase !== 'waiting') return false;
   const isElsewhere = (one: AppSpec) =>
-    sharedVolumesOf(one).some(
-      (volume) => (state.reservations.currentCopyOf(volume)?.place.agentId ?? place.agentId) !== place.agentId,
-    );
+    sharedVolumesOf(one).some((volume) => {
+      const copy = state.reservations.currentCopyOf(volume);
+      return copy !== undefined && targetAgentIdOf(copy) !== targetAgentIdOf(reservation);
+    });
   const used = state.reservations
     .of(spec.id)
     .filter((one) => isReservationRetained(one) && reservationUseOf(one) === 'active');

@@ -14,7 +14,7 @@ import { adviseToStop, formatShortage } from '../../api/messages/reservation-mes
 import { buildTaskSize, scalarNeedsOf } from '../../placement/capacity.js';
 import { constraintValuesOf } from '../../placement/field-value.js';
 import { assignReservedPorts, reservationContentsOf, shortfallOf } from '../../placement/reservation-sizing.js';
-import { buildReserveOperations, placedVolumesOf } from '../../placement/reserved-resources.js';
+import { buildReserveOperations, formatVolumeId, placedVolumesOf } from '../../placement/reserved-resources.js';
 import { takeShortfall } from '../../placement/resize-operations.js';
 import { agentSuitsProfile, resourceProfileOf } from '../../placement/resource-profile.js';
 import type { SchedulerAgent } from '../../placement/scheduler-agent.js';
@@ -40,6 +40,7 @@ import {
   updateDetails,
 } from '../reservations/transitions.js';
 import { findMemberCopy } from '../state/member-indexes.js';
+import { findUnservedClass, sharedDiskOf } from '../state/network-groups.js';
 import { agentBlockingReason } from '../state/reservation-index.js';
 import { hasCurrentData, hasUnfinishedImport, isReservationRetained, presenceOf } from '../state/reservation-states.js';
 import type { ServicesState } from '../state/services-state.js';
@@ -159,19 +160,32 @@ function validateNewReservation(
   if (obstacle !== undefined) return `the agent ${describeAgentObstacle(obstacle, agent.full)}. Choose another agent`;
   if (!agentSuitsProfile(resourceProfileOf(spec), agent, agent, state.region))
     return 'the agent does not meet the constraints of the app. Choose another agent, or change the constraints first';
-  const all = state.reservations.of(spec.id);
-  const others = all.filter((one) => isReservationRetained(one) && one.instanceId !== insteadOf);
-  const violated = spec.constraints.find(([field, operator, limit]) => {
-    if (operator !== 'UNIQUE' && operator !== 'MAX_PER') return false;
-    const value = constraintValuesOf(agent, [field])[field];
-    return (
-      others.filter(({ place }) => place.values[field] === value).length >= (operator === 'UNIQUE' ? 1 : Number(limit))
-    );
-  });
+  const unserved = findUnservedClass(state, agent, Object.values(spec.volumeClasses ?? {}));
+  if (unserved !== undefined) return `the agent lacks the plugin of storage class ${unserved}. Choose another agent`;
+  const violated = findViolatedConstraint(state, spec, agent, insteadOf);
   return (
     violated &&
     `together with its other volumes, they would violate the constraint ${violated.join(' ')}. Choose another agent`
   );
+}
+
+/** Returns the limit that a reservation on the agent would exceed, together with all others of the app except `insteadOf`. */
+export function findViolatedConstraint(
+  state: ServicesState,
+  spec: AppSpec,
+  agent: SchedulerAgent,
+  insteadOf: string | undefined,
+) {
+  return spec.constraints.find(([field, operator, limit]) => {
+    if (operator !== 'UNIQUE' && operator !== 'MAX_PER') return false;
+    const valueOn = (one: SchedulerAgent) => constraintValuesOf(one, [field])[field];
+    const others = state.reservations.of(spec.id).filter((one) => {
+      const destination = one.move && state.agents.get(one.move.agentId);
+      const value = destination ? valueOn(destination) : one.place.values[field];
+      return isReservationRetained(one) && one.instanceId !== insteadOf && value === valueOn(agent);
+    });
+    return others.length >= (operator === 'UNIQUE' ? 1 : Number(limit));
+  });
 }
 
 /** Whether the reservation was requested for an import, and its RESERVE and CREATE are yet to be sent. */
@@ -185,8 +199,9 @@ export function roomForImport({ state }: ServicesContext, reservation: Reservati
   const { appId, instanceId, place, size = 0 } = reservation;
   const spec = state.apps.get(appId)?.spec;
   const names = { id: appId, key: instanceId };
+  const diskMb = sharedDiskOf(state, sharedVolumeIn(reservation) ?? '', size);
   if (spec === undefined)
-    return { ...names, ...roomForSet(state, place.agentId, size, findImportableVolume(state, appId)?.set) };
+    return { ...names, ...roomForSet(state, place.agentId, diskMb, findImportableVolume(state, appId)?.set) };
   const needs = scalarNeedsOf(resourceProfileOf(spec));
   return { ...names, amounts: buildTaskSize((name) => toMilli(needs[name] ?? 0)), priority: priorityOf(spec) };
 }
@@ -204,7 +219,12 @@ export function reserveForImport(
   const { place, role } = reservation;
   if (offer.agent_id.value !== place.agentId || offer.allocation_info?.role !== role) return [];
   if (spec === undefined) return reservation.size === undefined ? [] : reserveSharedCopy(context, reservation, offer);
-  const everything = shortfallOf(spec, { contents: reservationContentsOf([]), lastPorts: [], specs: [] });
+  const network = Object.keys(spec.volumeClasses ?? {}).map((name) => ({
+    containerPath: name,
+    id: formatVolumeId(instanceId, name),
+  }));
+  const empty = { contents: reservationContentsOf([]), lastPorts: [], specs: [], unlistedVolumes: network.length };
+  const everything = shortfallOf(spec, empty);
   const taken = takeShortfall(offer, assertPresent(everything, 'every app needs resources'), {
     instanceId,
     random: options.random,
@@ -217,7 +237,7 @@ export function reserveForImport(
   }
   const contents = reservationContentsOf(taken.resources);
   const ports = assignReservedPorts(spec, { contents, lastPorts: [] }).map((port) => port ?? null);
-  const volumes = placedVolumesOf(taken.resources);
+  const volumes = [...(placedVolumesOf(taken.resources) ?? []), ...network];
   recordCreateRequest(context, reservation, { ...place, ports, volumes });
   context.volumes.invalidateDemand();
   return buildReserveOperations(taken.resources, {
@@ -231,7 +251,8 @@ export function reserveForImport(
 
 function reserveSharedCopy(context: ServicesContext, reservation: Reservation, offer: mesos.Offer) {
   const set = findImportableVolume(context.state, reservation.appId)?.set;
-  const shortage = findSetShortage(context, offer, { diskMb: reservation.size ?? 0, set });
+  const diskMb = sharedDiskOf(context.state, reservation.appId.slice(1), reservation.size ?? 0);
+  const shortage = findSetShortage(context, offer, { diskMb, set });
   if (shortage === undefined) return createSharedVolume(context, offer, reservation);
   const reason = `the agent ${shortage}`;
   if (reason !== reservation.reason) updateDetails(context, reservation, { reason });

@@ -1,8 +1,9 @@
 /** Allocates an instance's resources from an offer and builds its task. */
 
 import { assertPresent } from '../../../base/assert.js';
+import { withoutVolume } from '../../../offers/resources/operations.js';
 import type { InstancePlacement } from '../../records/instances.js';
-import { persistentVolumesOf } from '../../spec/app-traits.js';
+import { agentVolumesOf, volumeClassOf } from '../../spec/network-volumes.js';
 import { hostPortRequirements } from '../host-ports.js';
 import type { OpenOffer } from '../open-offer.js';
 import type { PlacedTask, PlacementInput } from '../placement.js';
@@ -77,7 +78,7 @@ export function placeOnOffer(
     return { demandId, instanceId, taskId, offerId, place, task, group, spec };
   }
   const reserver = assertPresent(input.reserver, 'the reserver must be set when placing persistent volumes');
-  const { operations, resources } = newVolumes(buildInput, offer, { ...reserver, instanceId, memberIndex });
+  const { operations, placed, resources } = newVolumes(buildInput, offer, { ...reserver, instanceId, memberIndex });
   return {
     demandId,
     instanceId,
@@ -85,19 +86,24 @@ export function placeOnOffer(
     offerId,
     operations,
     memberIndex,
-    place: { ...place, volumes: placedVolumesOf(resources) },
+    isDeferred: demand.spec.volumeClasses !== undefined,
+    place: { ...place, volumes: placed },
     ...buildTaskOrTaskGroup(withProjectVolumes({ ...buildInput, resources }, offer, input)),
   };
 }
 
 /**
  * Builds the RESERVE and CREATE operations for the first task of a resident instance. `buildInput` excludes the
- * volumes, which must be known to fit.
+ * volumes, which must be known to fit. A volume with a class is created later, once it is attached.
  */
 function newVolumes(buildInput: TaskBuildInput, offer: OpenOffer, reserver: ReservationOwner) {
   const { spec } = buildInput.demand;
-  const wanted = persistentVolumesOf(spec);
+  const wanted = agentVolumesOf(spec);
   const disks = offer.disks.take(wanted.map(({ persistent }) => persistent));
   const volumes = toVolumeResources(disks, wanted, reserver.instanceId);
-  return buildReserveOperations([...buildInput.resources, ...volumes], { ...reserver, role: spec.role });
+  const own = volumes.map((one) =>
+    volumeClassOf(spec, one.disk?.volume?.container_path ?? '') ? withoutVolume(one) : one,
+  );
+  const reserved = buildReserveOperations([...buildInput.resources, ...own], { ...reserver, role: spec.role });
+  return { ...reserved, placed: placedVolumesOf(volumes) };
 }

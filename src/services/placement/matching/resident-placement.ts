@@ -1,6 +1,6 @@
 /**
  * Places resident instances on the agents that offer their existing volumes. Constraints are ignored,
- * because data cannot move.
+ * because only `core/storage` moves data.
  */
 
 import type { Random } from '../../../base/random.js';
@@ -95,7 +95,8 @@ function takeTaskResources(
   random: Random,
 ) {
   const sizing = { contents: reservationContentsOf(resources), lastPorts: last.ports, specs: [] };
-  if (!fitsReservation(spec, sizing)) return undefined;
+  const hasVolumes = persistentVolumesOf(spec).every(({ containerPath }) => sizing.contents.volumes.has(containerPath));
+  if (!hasVolumes || !fitsReservation(spec, sizing)) return undefined;
   const remaining = new RemainingOffer(resources);
   const ports = assignReservedPorts(spec, sizing).map((port) => port ?? null);
   const scalars = remaining.takeScalars(resourceProfileOf(spec).amounts);

@@ -88,6 +88,8 @@ export class Operator extends StorageCluster {
   powerOff(host: string): AppChangeResult {
     const machine = this.machineOf(host);
     this.cutPower(machine);
+    this.markGone(machine);
+    this.run(10, () => !this.core.view.agents.has(machine.agentId));
     return this.request(() => ({ type: 'power-off', agentId: machine.agentId }));
   }
 

@@ -17,6 +17,8 @@ export type ProviderKind = 'fencing' | 'lenient' | 'nfs';
  */
 export type CallFate = 'done' | 'dropped' | 'late' | 'lost' | 'rejected' | 'slow' | 'twice' | 'unsent';
 
+export type VolumeCall = Exclude<ControllerCall, { type: 'probe' }>;
+
 export interface FileSystem {
   readonly rows: number[];
   identity?: { readonly epoch: number; readonly file: IdentityFile };
@@ -61,13 +63,20 @@ export class Provider {
   ) {}
 
   /** Returns the name of the volume that the call concerns. */
-  nameOf(call: ControllerCall): string {
+  nameOf(call: VolumeCall): string {
     return call.type === 'create' ? call.name : (this.#names.get(call.providerId) ?? call.providerId);
   }
 
   /** `isAwaited` says whether the caller still waits for the result. */
   call(call: ControllerCall, isAwaited: () => boolean, respond: (result: ControllerResult) => void): void {
     const { timeline } = this;
+    if (call.type === 'probe') {
+      const isDown = this.fates.get('detach') === 'unsent';
+      timeline.after(CALL_MS, () =>
+        respond(isDown ? { type: 'unsent', message: 'the plugin is down' } : { type: 'done' }),
+      );
+      return;
+    }
     this.calls.push(call);
     if (this.kind === 'nfs' && 'nodeId' in call && !this.fates.has(call.type)) {
       timeline.after(CALL_MS, () => respond({ type: 'done', isSkipped: true }));

@@ -265,10 +265,10 @@ export class StorageCluster extends ServicesSimulation {
     const { call, id } = effect;
     const { crashCount } = this;
     const isAwaited = () => crashCount === this.crashCount;
-    this.oracle.callMade(call);
+    if (call.type !== 'probe') this.oracle.callMade(call);
     this.provider.call(call, isAwaited, (result) => {
       if (!isAwaited()) return;
-      this.oracle.callEnded(call);
+      if (call.type !== 'probe') this.oracle.callEnded(call);
       this.post({ kind: 'controller-result', id, result });
     });
   }

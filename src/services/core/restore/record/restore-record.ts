@@ -72,7 +72,7 @@ export class RestoreRecord {
   }
 
   /** Whether the record comes from a snapshot, and nothing has shown since that its data is current. */
-  isUnverified({ restoreCount = 0 }: Reservation): boolean {
+  isUnverified({ restoreCount = 0 }: ReservationRestoreFields): boolean {
     return restoreCount < (this.#count ?? 0);
   }
 

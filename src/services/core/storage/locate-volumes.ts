@@ -1,0 +1,91 @@
+/**
+ * Corrects a record that names the wrong holder. That happens after a snapshot restore, and when the holder's machine
+ * returns under a new agent id.
+ *
+ * Invariant: after a snapshot restore, a volume gets no call until an agent has it mounted, or all agents have reported.
+ */
+
+import { mayBeMounted, type NetworkVolume, withFailure } from '../../records/network-volumes.js';
+import type { Reservation } from '../../records/reservations.js';
+import { recordArrival, recordNetworkVolume } from '../reservations/transitions.js';
+import { areAgentsReturning } from '../restore/restored-reservations.js';
+import { findNode, groupOf, listLocalVolumes } from '../state/network-groups.js';
+import type { ServicesContext } from '../step/context.js';
+import { readIdentityReports } from '../volumes/identities.js';
+import type { ReportedMount, StorageIndex } from './storage-index.js';
+
+/** Returns whether the record of the volume is known to be right. Otherwise it may have been corrected. */
+export function locateVolume(
+  context: ServicesContext,
+  index: StorageIndex,
+  reservation: Reservation,
+  volume: NetworkVolume,
+): boolean {
+  const { agents, restoreRecord } = context.state;
+  const isVerified = !restoreRecord.isUnverified(volume);
+  const [newest] = index.mountsOf(reservation, volume).toSorted(compareMounts);
+  const verified = { ...volume, ...restoreRecord.toVerifiedFields() };
+  if (isVerified) {
+    if (newest === undefined || !isAhead(context, reservation, volume, newest)) return true;
+  } else if (newest?.mount.state !== 'mounted') {
+    if (areAgentsReturning(context)) return false;
+    const absent = [...agents.values()].find(({ isAway }) => isAway);
+    const message = `after a snapshot restore, it may be mounted on ${absent?.host}, which is disconnected. Reconnect that agent, or switch its machine off and mark it gone`;
+    const failure = { operation: 'attach', message, host: reservation.place.host } as const;
+    if (absent !== undefined || newest === undefined || newest.mount.epoch < (volume.epoch ?? 0)) {
+      const next = absent ? withFailure(volume, failure, context.now.unixMs) : { ...verified, failure: undefined };
+      recordNetworkVolume(context, reservation, next);
+      return false;
+    }
+  }
+  follow(context, reservation, verified, newest);
+  return false;
+}
+
+function compareMounts({ mount: a }: ReportedMount, { mount: b }: ReportedMount): number {
+  return b.epoch - a.epoch || Number(b.state === 'mounted') - Number(a.state === 'mounted');
+}
+
+/** Whether the mount is later than all that the record knows, or is the holder's own under a new agent id. */
+function isAhead(
+  { state }: ServicesContext,
+  { place }: Reservation,
+  volume: NetworkVolume,
+  { agent, mount }: ReportedMount,
+): boolean {
+  const epoch = volume.nextEpoch ?? volume.epoch ?? 0;
+  if (mount.epoch > epoch) return true;
+  const isSameMachine = volume.nodeIds?.includes(findNode(agent, volume.plugin)?.nodeId ?? '') === true;
+  const holder = state.agents.get(place.agentId);
+  return isSameMachine && mayBeMounted(volume) && (holder === undefined || holder.isAway === true);
+}
+
+/** Makes the mount's agent the holder. The next review confirms the mount, or releases it if it has failed. */
+function follow(
+  context: ServicesContext,
+  reservation: Reservation,
+  volume: NetworkVolume,
+  { agent, mount }: ReportedMount,
+): void {
+  const { state } = context;
+  const node = findNode(agent, volume.plugin);
+  if (node === undefined) return;
+  const isSame = volume.provider?.id === mount.providerId;
+  for (const member of groupOf(state, reservation)) {
+    const isOwn = member.instanceId === reservation.instanceId;
+    // Each of the others follows its own mounts, and local volumes are found by their offers.
+    if (member.place.agentId === agent.id || listLocalVolumes(state, member).length > 0) continue;
+    if (isOwn || member.networkVolumes === undefined) recordArrival(context, member, agent);
+  }
+  const arrived = state.reservations.get(reservation.instanceId);
+  if (arrived?.place.agentId !== agent.id) return;
+  recordNetworkVolume(context, arrived, {
+    ...volume,
+    step: 'mounting',
+    provider: isSame ? volume.provider : { id: mount.providerId, size: volume.size, topology: [node.topology] },
+    creation: undefined,
+    nodeIds: [node.nodeId],
+    nextEpoch: mount.epoch,
+  });
+  readIdentityReports(context, reservation.instanceId);
+}
