@@ -28,7 +28,7 @@ export function toVolumeStorage(reservation: ReservationStatus, volume: NetworkV
 export function withoutPluginData(reservation: ReservationStatus): ReservationStatus {
   const networkVolumes = reservation.networkVolumes?.map((volume): NetworkVolume => {
     const { className, failure, fsType, id, name, plugin, size, step } = volume;
-    return { name, id, className, plugin, parameters: {}, fsType, size, step, failure };
+    return { name, id, className, plugin, parameters: {}, providerName: '', fsType, size, step, failure };
   });
   return networkVolumes === undefined ? reservation : { ...reservation, networkVolumes };
 }

@@ -187,7 +187,6 @@ export class ServicesCore implements Core<ServicesEvent, ServicesEffect> {
         break;
       case 'teams':
         state.teams = event.teams;
-        volumes.storage.invalidate();
         context.invalidateCapacity();
         context.offerManager.reconsiderOffersForCapabilities();
         break;

@@ -32,14 +32,6 @@ export function volumeDiskOf(workload: Workload): number {
   return agentVolumesOf(workload).reduce((sum, { persistent }) => sum + persistent.size, 0);
 }
 
-/**
- * Whether an instance, or the workloads of a shared volume set, would leave no data behind on their agent. Only the
- * volumes that the definitions mount are considered.
- */
-export function canMoveWithVolumes(workloads: readonly Workload[], classOfShared: SharedClassLookup): boolean {
-  return workloads.every((workload) => listLocalData(workload, classOfShared).length === 0);
-}
-
 /** Names the volumes and host paths in which the workload keeps data on its agent. */
 export function listLocalData(workload: Workload, classOfShared: SharedClassLookup): readonly string[] {
   const { container, pod } = workload;

@@ -164,15 +164,14 @@ export function explainNetworkFailure(
   if (volume?.failure === undefined) return undefined;
   const { fault, host, message, operation } = volume.failure;
   const [name, reference] = [nameOf(reservation, volume), volumeReferenceOf(reservation)];
-  const restart = sh`mesoctl app restart ${sharedVolumeIn(reservation) ? 'APP' : reservation.appId.slice(1)}`;
   if (fault === 'wrong-data') {
     const target = (reservation.place.volumes?.length ?? 0) > 1 ? `${reference}:${volume.name}` : reference;
     return {
       code,
       cause: `no task starts on ${name}, because the disk that ${host} has mounted is not the expected one (it is empty, foreign or newer): ${message}`,
       advice: {
-        text: `Fix the plugin or the provider, and run "${restart}" to retry the mount, which is also retried every few minutes. To use another volume of the provider, stop the service and run "${sh`mesoctl volume adopt ${target} --id ID`}". As a last resort, "${sh`mesoctl volume delete ${reference}`}" deletes the data at the provider, and lets the service start empty.`,
-        commands: [restart],
+        text: `Fix the plugin or the provider. The mount is retried every minute. To use another volume of the provider, stop the service and run "${sh`mesoctl volume adopt ${target} --id ID`}". As a last resort, "${sh`mesoctl volume delete ${reference}`}" deletes the data at the provider, and lets the service start empty.`,
+        commands: [sh`mesoctl agent show ${host}`],
       },
     };
   }

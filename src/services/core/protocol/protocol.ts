@@ -328,15 +328,13 @@ type ServicesOperation =
   | { readonly type: 'dismiss-volume'; readonly appId: string; readonly instanceId: string; readonly volumeId: string }
   /** Enlarges a shared volume to `size` MB, without a release. */
   | { readonly type: 'grow-volume'; readonly appId: string; readonly size: number }
-  /** Stores a class, or deletes it if `storageClass` is null. An existing class takes `test` only from a test result. */
+  /** Stores a class, or deletes it if `storageClass` is null. */
   | {
       readonly type: 'storage-class';
       readonly name: string;
       readonly storageClass: StorageClass | null;
       /** The class that the change was computed from, or null for none. If that differs by now, the result is `stale`. */
       readonly basedOn?: StorageClass | null | undefined;
-      /** Stores only `storageClass.test`, and only if the class still has the plugin, parameters and file system given. */
-      readonly isTestResult?: true | undefined;
     }
   /** Records the operator's word that a machine is switched off, which releases its network volumes. */
   | { readonly type: 'power-off'; readonly agentId: string }

@@ -7,7 +7,6 @@ import type { Reservation } from '../../records/reservations.js';
 import { agentBlockingReason } from '../state/reservation-index.js';
 import { isInventoryConfirmed } from '../state/reservation-inventory.js';
 import { presenceOf } from '../state/reservation-states.js';
-import { findStorageExcess } from '../state/storage-usage.js';
 import type { ServicesContext } from '../step/context.js';
 import type { StorageIndex } from './storage-index.js';
 
@@ -114,12 +113,9 @@ function beginAttachment(
   const isUsable = agentBlockingReason(agent, now.unixMs) === undefined && index.hasRoomFor([volume], agent);
   if (node === undefined || !isReady || !isUsable || isListed || mount !== undefined) return volume;
   const { className, provider, size } = volume;
-  if (provider === undefined || needsExpansion(volume, EXPANSION_RETRY_MS, now.unixMs)) {
-    const operation = provider === undefined ? 'create' : 'expand';
-    const message = findStorageExcess(state, reservation.role, className, size - (provider?.size ?? 0));
-    const unfailed = withoutFailure(volume, 'expand');
-    if (message !== undefined) return withFailure(unfailed, { operation, message, host: agent.host }, now.unixMs);
-    if (provider !== undefined) return { ...unfailed, step: 'expanding' };
+  if (needsExpansion(volume, EXPANSION_RETRY_MS, now.unixMs))
+    return { ...withoutFailure(volume, 'expand'), step: 'expanding' };
+  if (provider === undefined) {
     // A wrong parameter may have been corrected since the last attempt.
     const { fsType, parameters } = state.storageClasses.get(className) ?? volume;
     return { ...volume, step: 'creating', fsType, parameters, creation: { size, topology: node.topology } };

@@ -95,7 +95,7 @@ export class ReservationReconciler implements ReservationHandler {
    * outside of a release.
    */
   findRunObstacle({ state }: ServicesContext, run: RunSpec): string | undefined {
-    if (BACKUP_PLAN_VARIABLE in run.env) return findBackupObstacle(state, run);
+    if (BACKUP_PLAN_VARIABLE in run.env && run.sharedVolumes === undefined) return findBackupObstacle(state, run);
     const volumes = sharedVolumesOf(run).map((volume) => state.sharedVolumeOf(volume));
     return findMountConflict(state, run) ?? findMountObstacle(volumes)?.cause;
   }

@@ -1,6 +1,7 @@
 /** The routes with which `agent drain` moves the instances of apps off an agent and follows their progress. */
 
 import { describeIngressHold } from '../../api/messages/ingress-loss.js';
+import { explainMove, explainNetworkWait } from '../../api/messages/network-volume-messages.js';
 import type { EvacuatedTask, EvacuationReport } from '../../api/reports.js';
 import type { Permissions } from '../../auth/permissions.js';
 import { drainSecondsOf } from '../../core/decisions/draining.js';
@@ -13,6 +14,7 @@ import { unitsOf } from '../../jobs/run.js';
 import type { App } from '../../records/apps.js';
 import type { Instance } from '../../records/instances.js';
 import { isRunFinished } from '../../records/jobs.js';
+import type { ReservationStatus } from '../../records/reservations.js';
 import type { ApiRequest } from '../api-request.js';
 import { change } from '../change.js';
 import { forEachInTimeSlices } from '../in-slices.js';
@@ -25,7 +27,7 @@ export async function showEvacuation({ permissions, services }: ApiRequest, agen
   await forEachInTimeSlices(services.view.apps.values(), (app) =>
     tasks.push(...appTasksOn(services.view, permissions, agentId, app)),
   );
-  tasks.push(...jobTasksOn(services.jobs, permissions, agentId));
+  tasks.push(...idleVolumesOn(services.view, permissions, agentId), ...jobTasksOn(services.jobs, permissions, agentId));
   return jsonReply({ tasks } satisfies EvacuationReport);
 }
 
@@ -47,15 +49,42 @@ function* appTasksOn(view: ServicesView, permissions: Permissions, agentId: stri
       id === undefined || reason === undefined ? undefined : findShortfall(view, { app, instances }, now);
     const missing = app.spec.hasMembers && findMissingMember(view, app, instances.filter(isStoppable), now);
     const missingMember = missing && (id === undefined ? 'another member' : missing);
+    const movable = view.reservationsOf(app.spec.id).filter(({ isMovable }) => isMovable);
     for (const instance of instances) {
+      const reservation = movable.find(({ instanceId }) => instanceId === instance.id);
       if (instance.phase === 'unreachable' || instance.phase === 'replaced') continue;
       if (instance.phase === 'stopping') yield { id, state: 'stopping', killInMs: killTimeOf(app, instance) - now };
+      else if (reservation !== undefined && !(app.spec.hasMembers && findMissingMember(view, app, [instance], now)))
+        yield toNetworkMove(reservation, id, 'instance');
       else if (app.spec.hasMembers === true)
         yield { id, state: 'movable', isMember: true, ...(missingMember ? { missingMember } : { shortfall }) };
       else if (reason !== undefined) yield { id, state: 'staying', reason, shortfall };
       else yield instance.isEvacuating === true ? { id, state: 'moving', cause } : { id, state: 'movable' };
     }
   }
+}
+
+/** Yields the network volumes that have yet to leave the agent, unless an instance stands for them. */
+function* idleVolumesOn(view: ServicesView, permissions: Permissions, agentId: string): Iterable<EvacuatedTask> {
+  for (const one of view.networkReservations()) {
+    const instance = view.instancesOf(one.appId).get(one.instanceId);
+    if (one.isMovable && one.place.agentId === agentId && !(instance && isStoppable(instance)))
+      yield toNetworkMove(
+        one,
+        permissions.maySee(view.apps.get(one.appId)?.spec ?? one) ? one.appId : undefined,
+        'volume',
+      );
+  }
+}
+
+function toNetworkMove(
+  reservation: ReservationStatus,
+  id: string | undefined,
+  networkMove: 'instance' | 'volume',
+): EvacuatedTask {
+  if ((reservation.move ?? reservation.moveObstacle) === undefined) return { id, networkMove, state: 'movable' };
+  const wait = id === undefined ? undefined : (explainNetworkWait(reservation) ?? explainMove(reservation));
+  return { id, networkMove, state: 'moving', cause: wait?.cause };
 }
 
 function describeDelay(view: ServicesView, app: App, now: number): string | undefined {

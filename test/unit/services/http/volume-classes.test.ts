@@ -8,7 +8,7 @@ import { warnOfLocalData } from '../../../../src/services/plan/network-volumes.j
 import type { AppSpec } from '../../../../src/services/spec/app-spec.js';
 import { toRollbackSpec, withProjectProtectionOf } from '../../../../src/services/spec/completion/rollback-spec.js';
 import { listMounts } from '../../../../src/services/spec/mounts.js';
-import { canMoveWithVolumes, volumeDiskOf } from '../../../../src/services/spec/network-volumes.js';
+import { listLocalData, volumeDiskOf } from '../../../../src/services/spec/network-volumes.js';
 import { convertFile, writeProject } from '../../compose/compose-directory.js';
 import { appOf, ProjectCluster } from '../plan/project-cluster.js';
 import { errorsOf, expectFaithfulDocument, read, valid } from '../spec/native/documents.js';
@@ -68,7 +68,7 @@ describe.each([
     [{ socket: { host: '/run/db.sock' } }, true],
   ])('with the other mounts %j can move: %s', (others, canMove) => {
     const spec = specOf(documentOf(CLOUD, others));
-    expect(canMoveWithVolumes([spec], () => undefined)).toBe(canMove);
+    expect(listLocalData(spec, () => undefined).length === 0).toBe(canMove);
     expect(warnOfLocalData(spec)).toHaveLength(canMove ? 0 : 1);
   });
 
