@@ -149,7 +149,7 @@ async function perform(call: Exclude<ControllerCall, { type: 'probe' }>, session
     case 'delete':
       return has('CREATE_DELETE_VOLUME') ? deleteVolume(volume_id, session) : lacks('CREATE_DELETE_VOLUME');
     case 'attach': {
-      if (!has('PUBLISH_UNPUBLISH_VOLUME')) return { type: 'done', isSkipped: true };
+      if (!has('PUBLISH_UNPUBLISH_VOLUME')) return { type: 'done' };
       const { publish_context = {} } = await send(csi.ControllerPublishVolume, {
         volume_id,
         node_id: call.nodeId,
@@ -163,7 +163,7 @@ async function perform(call: Exclude<ControllerCall, { type: 'probe' }>, session
     case 'detach':
       // Without a node ID, the plugin would detach the volume from every machine.
       if (call.nodeId === '') throw new Error('cannot detach a volume without a node ID');
-      if (!has('PUBLISH_UNPUBLISH_VOLUME')) return { type: 'done', isSkipped: true };
+      if (!has('PUBLISH_UNPUBLISH_VOLUME')) return { type: 'done' };
       await send(csi.ControllerUnpublishVolume, { volume_id, node_id: call.nodeId });
       return { type: 'done' };
     case 'expand': {

@@ -46,8 +46,6 @@ export type ControllerResult =
       readonly size?: number | undefined;
       /** The result of `attach`. */
       readonly publishContext?: StringMap | undefined;
-      /** True if the plugin has no such call, so that `attach` or `detach` did nothing. */
-      readonly isSkipped?: true | undefined;
     }
   /**
    * `rejected`: the plugin has refused the call, which has therefore had no effect. `unsent`: the call has not reached the

@@ -27,8 +27,21 @@ export function toVolumeStorage(reservation: ReservationStatus, volume: NetworkV
 /** Keeps only what explains the state of network volumes. Their parameters and contexts can hold credentials. */
 export function withoutPluginData(reservation: ReservationStatus): ReservationStatus {
   const networkVolumes = reservation.networkVolumes?.map((volume): NetworkVolume => {
-    const { className, failure, fsType, id, name, plugin, size, step } = volume;
-    return { name, id, className, plugin, parameters: {}, providerName: '', fsType, size, step, failure };
+    const { className, epoch, failure, fsType, id, isReleased, name, plugin, providerName, size, step } = volume;
+    return {
+      name,
+      id,
+      className,
+      plugin,
+      parameters: {},
+      providerName,
+      fsType,
+      size,
+      step,
+      epoch,
+      isReleased,
+      failure,
+    };
   });
   return networkVolumes === undefined ? reservation : { ...reservation, networkVolumes };
 }

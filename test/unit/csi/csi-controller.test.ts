@@ -105,8 +105,8 @@ describe('a controller call', () => {
   });
 
   it.each([
-    ['attach', '', { type: 'done', isSkipped: true }],
-    ['detach', '', { type: 'done', isSkipped: true }],
+    ['attach', '', { type: 'done' }],
+    ['detach', '', { type: 'done' }],
     ['expand', ONLINE, { type: 'done', size: 2 }],
     ['expand', OFFLINE, failure('rejected', 'cannot expand')],
     ['create', '', failure('rejected', 'CREATE_DELETE_VOLUME')],

@@ -450,7 +450,8 @@ export function recordNetworkState(
   const [first] = volumes;
   const isGranted = before.size !== undefined && first?.step === 'held';
   const size = isGranted ? Math.min(first.size, first.provider?.size ?? 0) : before.size;
-  const reservation = { ...before, move, networkVolumes, size, mayBeSplit: true } as const;
+  const mayBeSplit = presenceOf(before) === 'created' || before.mayBeSplit;
+  const reservation = { ...before, move, networkVolumes, size, mayBeSplit };
   put(context, reservation);
   if (findNetworkHold(before) !== findNetworkHold(reservation)) requestNewOffers(context, before.appId);
   if (needsUnreserve(before) && (networkVolumes ?? move) === undefined)

@@ -96,12 +96,11 @@ describe.for([
       expect(sim.running).toEqual(on('m2'));
     });
 
-    it('fails over by itself with `failover: auto`, and returns only after the old mount has ended', () => {
-      const sim = started(name, {}, { failover: 'auto' });
+    it('returns to a machine that was switched off only after the old mount has ended there', () => {
+      const sim = stranded();
       const old = sim.machineOf('m1');
-      sim.partition(old);
-      sim.run(75 + 10);
-      expect(sim.running).toEqual(on('m2'));
+      sim.powerOff('m1');
+      sim.run(20);
       old.fault = 'hanging unmount';
       sim.reconnect(old);
       sim.evacuate('m2');
@@ -160,6 +159,8 @@ describe.for([
     it('survives a takeover', () =>
       atEveryEvent(begin, (sim) => {
         sim.restart();
+        // `agent drain` repeats its request to a scheduler that has not begun the move.
+        if (host === 'm2') sim.evacuate('m1');
         sim.run(200);
         expect([sim.running, sim.provider.volumes.size]).toEqual([on(host), 1]);
         expect(sim.reserved.filter((one) => !one.endsWith(host))).toEqual([]);

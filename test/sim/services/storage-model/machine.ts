@@ -15,8 +15,6 @@ export interface Mount extends Pick<NetworkMount, 'state'> {
   /** True while the plugin works on the mount. An unmount waits for that. */
   isMounting: boolean;
   hasSucceeded?: true;
-  /** True if the master has given up on the agent since the CREATE. */
-  wasAbandoned?: true;
 }
 
 export type PluginFault = 'empty disk' | 'hanging mount' | 'hanging unmount' | 'refused mount';

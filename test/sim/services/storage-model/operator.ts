@@ -2,26 +2,19 @@
 import { assertPresent } from '../../../../src/base/assert.js';
 import type { AppChangeResult, ServicesChange } from '../../../../src/services/core/protocol/protocol.js';
 import type { ReservationStatus } from '../../../../src/services/records/reservations.js';
-import type { StorageClass } from '../../../../src/services/records/storage-classes.js';
 import type { ProjectSimulation } from '../projects/project-simulation.js';
 import { CLASS, type Settings, toApp, toProject, type Workload } from './definitions.js';
 import { PLUGIN } from './provider.js';
 import { type ClusterOptions, StorageCluster } from './storage-cluster.js';
 
-export interface OperatorOptions extends ClusterOptions {
-  readonly failover?: StorageClass['failover'];
-}
-
 export class Operator extends StorageCluster {
   /** The settings of the workloads that exist. */
   readonly deployed = new Map<Workload, Settings>();
 
-  constructor({ failover = 'manual', ...options }: OperatorOptions = {}) {
+  constructor(options: ClusterOptions = {}) {
     super(options);
-    const test = { at: this.unixMs, fences: this.provider.kind === 'fencing' };
-    const storageClass = { name: CLASS, plugin: PLUGIN, parameters: {}, fsType: 'xfs', failover, test };
+    const storageClass = { name: CLASS, plugin: PLUGIN, parameters: {}, fsType: 'xfs' };
     this.stored.set(`storage-class ${CLASS}`, { kind: 'storage-class', storageClass });
-    this.oracle.allowsFailover = failover === 'auto';
     this.restart();
     this.run(1);
   }

@@ -25,8 +25,6 @@ export class Violation extends Error {
 }
 
 export class Oracle {
-  /** True if the class has `failover: auto`. */
-  allowsFailover = false;
   /** The acknowledged rows, by persistence id. */
   readonly #rows = new Map<string, number[]>();
   /** The persistence id on which each service last started, by a name such as "db data". */
@@ -61,8 +59,8 @@ export class Oracle {
     this.#calls.add(name);
     if (call.type !== 'detach') return;
     for (const { host, mounts } of this.machines.filter(({ nodeId }) => nodeId === call.nodeId))
-      for (const { device, isMounting, request, wasAbandoned } of mounts.values())
-        if (request.providerId === call.providerId && (device || isMounting) && !(wasAbandoned && this.allowsFailover))
+      for (const { device, isMounting, request } of mounts.values())
+        if (request.providerId === call.providerId && (device || isMounting))
           throw new Violation('no detach without a proof', `${describeCall(call)}, although ${host} has it mounted`);
   }
 

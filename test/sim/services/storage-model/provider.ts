@@ -79,7 +79,7 @@ export class Provider {
     }
     this.calls.push(call);
     if (this.kind === 'nfs' && 'nodeId' in call && !this.fates.has(call.type)) {
-      timeline.after(CALL_MS, () => respond({ type: 'done', isSkipped: true }));
+      timeline.after(CALL_MS, () => respond({ type: 'done' }));
       return;
     }
     const fate = this.fates.get(call.type) ?? (timeline.happens(0.2) ? FAULTS[timeline.below(FAULTS.length)] : 'done');

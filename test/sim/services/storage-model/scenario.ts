@@ -2,7 +2,7 @@
 import { seededRandom } from '../../../../src/base/random.js';
 import { type Settings, SIZE, WORKLOADS, type Workload } from './definitions.js';
 import type { PluginFault } from './machine.js';
-import type { OperatorOptions } from './operator.js';
+import type { ClusterOptions } from './storage-cluster.js';
 
 export type WorkloadAction = 'delete' | 'deploy' | 'run job' | 'start' | 'stop' | 'task crash' | 'wipe';
 export type MachineAction =
@@ -46,7 +46,7 @@ function drawsOf(seed: number) {
 }
 
 /** Returns what stays the same while a scenario shrinks. Each zone has room for all workloads. */
-export function setupOf(seed: number): OperatorOptions & { readonly workloads: ReadonlyMap<Workload, Settings> } {
+export function setupOf(seed: number): ClusterOptions & { readonly workloads: ReadonlyMap<Workload, Settings> } {
   const { chance, oneOf } = drawsOf(-seed);
   const provider = oneOf('fencing', 'fencing', 'fencing', 'lenient', 'nfs');
   const hasZones = chance(0.3);
@@ -55,7 +55,6 @@ export function setupOf(seed: number): OperatorOptions & { readonly workloads: R
   return {
     seed,
     provider,
-    failover: provider === 'fencing' && chance(0.6) ? 'auto' : 'manual',
     machines: Object.fromEntries(hosts.map((host, i) => [host, { cpus: 6, zone: hasZones && i > 1 ? 'b' : 'a' }])),
     workloads: new Map([...names].map((name) => [name, chance(0.25) ? { second: 'logs' } : {}])),
   };

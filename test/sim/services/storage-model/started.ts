@@ -1,10 +1,11 @@
 /** The start of the scenario tests. */
 import { onTestFailed } from 'vitest';
 import type { Settings, Workload } from './definitions.js';
-import { Operator, type OperatorOptions } from './operator.js';
+import { Operator } from './operator.js';
+import type { ClusterOptions } from './storage-cluster.js';
 
 /** Returns a cluster with only the first machine active. The transcript is added to the error of a failed test. */
-export function clusterWith(options: OperatorOptions = {}): Operator {
+export function clusterWith(options: ClusterOptions = {}): Operator {
   const operator = new Operator(options);
   for (const machine of operator.machines.slice(1)) operator.setMode(machine, 'deactivated');
   operator.run(1);
@@ -16,7 +17,7 @@ export function clusterWith(options: OperatorOptions = {}): Operator {
 }
 
 /** Returns a cluster in which the workload runs on m1, and the calls so far are forgotten. */
-export function started(name: Workload, settings: Settings = {}, options: OperatorOptions = {}): Operator {
+export function started(name: Workload, settings: Settings = {}, options: ClusterOptions = {}): Operator {
   const operator = clusterWith(options);
   operator.deploy(name, settings);
   operator.run(30);

@@ -338,7 +338,6 @@ export class StorageCluster extends ServicesSimulation {
   #giveUp(machine: Machine, link: 'gone' | 'unreachable'): void {
     this.log(`${machine.host} is ${link}`);
     machine.link = link;
-    for (const mount of machine.mounts.values()) mount.wasAbandoned = true;
     this.cluster.loseAgent(machine.agentId, link);
     this.#report(machine);
   }
