@@ -49,6 +49,8 @@ export function shortfallOn(
   cause = reservation.move?.cause,
 ): Shortfall | undefined {
   const entry = entryOn(state, reservation, agentId);
+  // A task proves that the resources exist, although the inventory may not show them yet.
+  if (entry === undefined && state.instance(reservation.instanceId)?.place?.agentId === agentId) return undefined;
   const unlistedVolumes = countUnlistedVolumes(reservation, entry?.contents ?? EMPTY);
   const [current] = specsOn(state, reservation);
   const isUpdate = cause === 'room' || cause === 'constraints';

@@ -11,6 +11,7 @@ import { hasDockerSemantics, hasPersistentVolumes, persistentVolumesOf } from '.
 import type { RunSpec } from '../../spec/job-spec.js';
 import { MAX_PROJECT_VOLUMES, type ProjectSpec, projectNameOf } from '../../spec/project-spec.js';
 import { findHiddenMount, sharedVolumesOf, splitSharedVolume } from '../../spec/shared-volumes.js';
+import { listLocalVolumes } from '../state/network-groups.js';
 import {
   hasCurrentData,
   isReservationLost,
@@ -143,6 +144,9 @@ function findAgentConflict(state: ServicesState, volumes: readonly string[], app
   const [first, ...others] = volumes.length === 0 ? [] : anchorsOf(state, volumes, apps).filter(isChosen);
   const other = others.find(({ place }) => place.agentId !== first?.place.agentId);
   if (first === undefined || other === undefined) return undefined;
+  // Network volumes move to one agent by themselves.
+  if ([first, ...others].every((one) => listLocalVolumes(state, one).length === 0 && one.networkVolumes))
+    return undefined;
   const name = referenceTo(other);
   const cause = `${referenceTo(first)} is on ${first.place.host} and ${name} is on ${other.place.host}, but services connect them, so they need one agent`;
   const [lost, target] = isReservationLost(first) ? [first, other] : [other, first];

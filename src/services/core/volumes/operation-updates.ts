@@ -50,8 +50,11 @@ function handleReservationOperation(
 
 /** Handles an agent that an operator has marked gone. Its disk may still return under another agent id. */
 function handleGone(context: ServicesContext, reservation: Reservation): void {
+  const presence = presenceOf(reservation);
+  if (presence === 'created' && isMovable(context.state, reservation)) return;
   if (needsUnreserve(reservation)) deleteReservationRecord(context, reservation);
-  else if (presenceOf(reservation) === 'created' && isMovable(context.state, reservation)) return;
+  // A network volume is created only after its reservation, so nothing is lost.
+  else if (presence === 'creating' && reservation.networkVolumes) markFailed(context, reservation, undefined);
   else if (!isReservationLost(reservation)) handleLoss(context, reservation);
 }
 

@@ -101,12 +101,32 @@ class Session {
       this.#reactivate(machine);
     }
     operator.run(RECOVERY_SECONDS, () => provider.unfinishedCalls === 0);
+    this.#followAdvice();
     for (const [name, first] of this.workloads) this.#start(name, { ...first, avoids: undefined });
     const expected = [...this.workloads.keys()].flatMap((name) => SERVICES[name]).sort();
     const isRunning = () => operator.running.map((one) => one.split(' ')[0]).join() === expected.join();
     if (!operator.run(RECOVERY_SECONDS, isRunning)) this.#fail('progress', `only [${operator.running}] run`);
     if (!operator.run(RECOVERY_SECONDS, () => isRunning() && this.#findLeftover() === undefined))
       this.#fail(...(this.#findLeftover() ?? ['progress', `only [${operator.running}] keep running`]));
+  }
+
+  /**
+   * A machine that has returned under a new agent id proves nothing about a volume that it no longer reports, and keeps the
+   * reservations of workloads that were deleted meanwhile. The operator resolves both.
+   */
+  #followAdvice(): void {
+    const { operator } = this;
+    operator.run(90);
+    for (const { place } of operator.core.view.networkReservations().filter(({ isStranded }) => isStranded)) {
+      const machine = operator.machineOf(place.host);
+      operator.log(`> restart ${place.host}, and release the volumes of ${place.agentId}`);
+      operator.cutPower(machine);
+      operator.request(() => ({ type: 'power-off', agentId: place.agentId }));
+      operator.reconnect(machine);
+    }
+    operator.run(5);
+    for (const { agentId, instanceId } of operator.core.view.orphans().filter(({ agentId }) => agentId.endsWith('+')))
+      operator.request(() => ({ type: 'delete-orphan', agentId, instanceId }));
   }
 
   deleteAll(): void {
