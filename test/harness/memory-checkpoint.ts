@@ -39,6 +39,7 @@ export class MemoryCheckpointStore implements CheckpointStore {
       containers: recordsOf('containers'),
       resources: recordsOf('resources'),
       operations: recordsOf('operations'),
+      mounts: recordsOf('mounts'),
     });
   }
 

@@ -54,7 +54,7 @@ import { requireCheckpointedResourcesFit } from './shell/checkpointed-resources.
 import { readContainerRoles, recoverContainerStates } from './shell/recover-containers.js';
 import { AgentComponents, type AgentOverrides } from './wiring/components.js';
 import { createHandlerContext } from './wiring/create-handler-context.js';
-import { openContainerComponents } from './wiring/open-containers.js';
+import { openContainerComponents, openNetworkMounts } from './wiring/open-containers.js';
 import { checkAndCleanVolumeDirs, detectHostAndDecideIdentity } from './wiring/startup-checks.js';
 import { TerminationRouter } from './wiring/termination-router.js';
 
@@ -193,6 +193,7 @@ class RunningAgent implements AgentHandle {
     const containerStates = await recoverContainerStates(containerizer, state, agent.config.enableCfs);
     await agent.images.recover(containerStates);
     await agent.clientContainers?.recover(containerStates);
+    agent.networkMounts = await openNetworkMounts(agent, state);
     const builtIn = containerizer.featuresFor(undefined);
     const privatePorts = agent.networks?.privatePorts;
     const core = createAgentCore({
@@ -206,12 +207,14 @@ class RunningAgent implements AgentHandle {
       ip: address.ip,
       localIp: privatePorts?.agent?.localIp,
       bootId,
+      mountDirectoryOf: (request) => agent.networkMounts?.directoryOf(request),
       instance: randomUuid(),
       random: createBufferedRandom(),
       approver: this.#access.approver,
       features: {
         ...featuresOfIsolation(builtIn.isolation),
         ...featuresOfCsiPlugins([...(agent.csiPlugins?.plugins.keys() ?? [])]),
+        'network-volumes': agent.csiPlugins && true,
         usage: true,
         emulation: (await hasEmulation()) || undefined,
         teams: builtIn.supportsTeams,
@@ -277,10 +280,10 @@ class RunningAgent implements AgentHandle {
     return agent.address;
   }
 
-  /** Clears the checkpoint, except for reservations and volumes. */
-  async #clearCheckpoint({ resources }: CheckpointState): Promise<CheckpointState> {
+  /** Clears the checkpoint, except for reservations, volumes and mounts. */
+  async #clearCheckpoint({ mounts, resources }: CheckpointState): Promise<CheckpointState> {
     await this.#agent.store.commit([{ kind: 'clear' }], 'machine');
-    return { frameworks: [], executors: [], tasks: [], updates: [], containers: [], operations: [], resources };
+    return { frameworks: [], executors: [], tasks: [], updates: [], containers: [], operations: [], resources, mounts };
   }
 
   async #recover(
@@ -301,6 +304,7 @@ class RunningAgent implements AgentHandle {
       sandboxes: agent.sandboxes,
       volumes: agent.volumes,
       clones: agent.clones,
+      networkMounts: agent.networkMounts,
       fetcher: agent.fetcher,
       images: agent.images,
       secretValues: assertPresent(agent.secretValues, 'the secret value store must be open before recovery'),

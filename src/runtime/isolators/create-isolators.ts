@@ -19,6 +19,7 @@ interface BuiltInIsolatorHost extends IsolatorHostDeps {
   readonly volumeDrivers: VolumeDrivers;
   /** Undefined if the agent has no CSI plugins. */
   readonly csiVolumes?: CsiVolumes | undefined;
+  readonly listNetworkMounts?: (() => readonly string[]) | undefined;
   readonly secretFiles: SecretFiles;
   /** If undefined, all containers use the host's network. */
   readonly ownNetworks?: NetworkSettings | RootlessNetworkSettings | undefined;
@@ -45,6 +46,6 @@ export async function configureIsolators(
     ...selected.map((configured) => (typeof configured === 'function' ? configured(host) : configured)),
     // These come last because they can take minutes, and other isolators should reject a launch first.
     dockerVolumeIsolator(host.volumeDrivers),
-    volumeCsiIsolator(host.csiVolumes, isolation.includes('namespaces/mnt')),
+    volumeCsiIsolator(host.csiVolumes, isolation.includes('namespaces/mnt'), host.listNetworkMounts),
   ];
 }

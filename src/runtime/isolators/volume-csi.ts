@@ -1,7 +1,9 @@
 /** The volume/csi isolator, which provides existing volumes through CSI plugins (volumes/csi). */
+
 import type { Logger } from '../../base/system/logger.js';
 import type { CsiPluginConfig } from '../../csi/plugin-config.js';
 import type { ContainerStateStore } from '../state/container-state-store.js';
+import { isAtOrBelow } from '../util/path-below.js';
 import type { CsiVolumes } from '../volumes/csi/csi-volumes.js';
 import { parseStoredVolumes } from '../volumes/drivers/shared-mounts.js';
 import { createIsolator, type Isolator, launchFailedError } from './isolator.js';
@@ -18,22 +20,33 @@ export async function openCsiVolumes(
   return new CsiVolumes({ ...options, stateStore, config: config ?? { plugins: new Map(), errors: [] } });
 }
 
-/** `hasMounts` is whether containers have their own mount namespace. */
-export function volumeCsiIsolator(volumes: CsiVolumes | undefined, hasMounts: boolean): Isolator {
+/**
+ * `hasMounts` is whether containers have their own mount namespace. `listNetworkMounts` returns the directories of the
+ * volumes with a class.
+ */
+export function volumeCsiIsolator(
+  volumes: CsiVolumes | undefined,
+  hasMounts: boolean,
+  listNetworkMounts: () => readonly string[] = () => [],
+): Isolator {
   return createIsolator('volume/csi', {
-    async prepare({ containerId, containerInfo }, _cgroups, context) {
+    async prepare({ containerId, containerInfo, volumes: persistent = [], within }, _cgroups, context) {
       const requested = (containerInfo?.volumes ?? []).filter(({ source }) => source?.type === 'CSI_VOLUME');
       if (volumes === undefined && requested.length > 0)
         throw launchFailedError(
           'cannot mount a CSI volume: this agent has no CSI plugins. Start it with --csi-plugin-config-dir',
         );
-      if (volumes === undefined || context === undefined) return {};
-      const requests = requested.map((volume) => volumes.parse(volume, context.owner));
-      const directories = await volumes.provide(containerId, requests, context.signal);
+      if (context === undefined) return {};
+      const requests = requested.flatMap((volume) => volumes?.parse(volume, context.owner) ?? []);
+      const directories = (await volumes?.provide(containerId, requests, context.signal)) ?? [];
+      const own = [...persistent, ...(within?.volumes ?? [])];
+      const others = listNetworkMounts()
+        .filter((directory) => !own.some(({ source }) => isAtOrBelow(source, directory)))
+        .flatMap((directory) => [`${directory}/target`, `${directory}/staging`]);
       return {
         checkedDirectories: new Map(requested.map((volume, at) => [volume, directories[at] ?? ''])),
         // Inherited copies would keep these file systems mounted after their plugins have unmounted them.
-        unmounts: hasMounts ? volumes.listOtherMountPoints(containerId) : [],
+        unmounts: hasMounts ? [...(volumes?.listOtherMountPoints(containerId) ?? []), ...others] : [],
       };
     },
     cleanup: async (containerId) => volumes?.release(containerId),

@@ -128,6 +128,7 @@ export async function openHostRuntime(options: LinuxContainerizerOptions): Promi
       isAgentRoot: agent.uid === 0,
       volumeDrivers,
       csiVolumes: await openCsiVolumes(stateStore, options.csiPlugins, { directory: csiDir, logger }),
+      listNetworkMounts: options.listNetworkMounts,
       ownNetworks: { ...networks, directory: join(runtimeDir, 'network-files') },
       secretFiles,
     }),

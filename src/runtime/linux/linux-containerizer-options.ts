@@ -62,6 +62,8 @@ export interface LinuxContainerizerOptions
   readonly volumeDriverDirs?: readonly string[] | undefined;
   /** The contents of --csi-plugin-config-dir. Undefined without that flag. */
   readonly csiPlugins?: CsiPluginConfig | undefined;
+  /** Returns `MountRecord.directory` of each network volume. */
+  readonly listNetworkMounts?: (() => readonly string[]) | undefined;
   /** Path of the supervisor binary. Defaults to the output of `npm run build`. */
   readonly supervisorPath?: string | undefined;
   readonly events: ContainerizerEvents;

@@ -3,8 +3,10 @@
  * the secret would otherwise mistake such a file for its data. A file is removed only when no container uses it,
  * because removing a mount point detaches the mounts on it in all containers.
  */
-import { lstatSync, unlinkSync } from 'node:fs';
+
+import { lstat, unlink } from 'node:fs/promises';
 import { basename, dirname, join, relative } from 'node:path';
+import { findErrno } from '../../base/error.js';
 import { isRejection } from '../../base/rejection.js';
 import { openBelow, procFdPath } from '../sandbox/opened-node.js';
 import type { ContainerStateSection, ContainerStateStore } from '../state/container-state-store.js';
@@ -18,6 +20,8 @@ interface MountPoint {
 
 export class FileMountPoints {
   readonly #records: ContainerStateSection<readonly MountPoint[]>;
+  /** The removals in progress, each with its volume. */
+  readonly #removals = new Map<Promise<void>, string>();
 
   constructor(stateStore: ContainerStateStore) {
     this.#records = stateStore.section('file-mount-points', (stored) => (Array.isArray(stored) ? stored : undefined));
@@ -32,6 +36,8 @@ export class FileMountPoints {
       return { volume: join(outer.source, '.'), path };
     });
     if (points.length > 0) await this.#records.save(containerId, points);
+    for (const [removal, volume] of this.#removals)
+      if (points.some((point) => point.volume === volume)) await removal.catch(() => undefined);
   }
 
   async release(containerId: string): Promise<void> {
@@ -41,16 +47,27 @@ export class FileMountPoints {
       const directory = await openBelow(volume, dirname(path).split('/'));
       if (isRejection(directory)) continue;
       try {
-        // The check and the removal are synchronous, so that no launch comes between them.
+        // A launch that records the file after this check waits for the removal.
         const isUsed = [...this.#records.all().values()]
           .flat()
           .some((one) => one.volume === volume && one.path === path);
-        const target = `${procFdPath(directory)}/${basename(path)}`;
-        const found = isUsed ? undefined : lstatSync(target, { throwIfNoEntry: false });
-        if (found?.isFile() === true && found.size === 0) unlinkSync(target);
+        if (isUsed) continue;
+        const removal = removeIfEmpty(`${procFdPath(directory)}/${basename(path)}`);
+        this.#removals.set(removal, volume);
+        await removal.finally(() => this.#removals.delete(removal));
       } finally {
         await directory.close();
       }
     }
+  }
+}
+
+/** It is asynchronous, because a network volume can hang. */
+async function removeIfEmpty(path: string): Promise<void> {
+  try {
+    const found = await lstat(path);
+    if (found.isFile() && found.size === 0) await unlink(path);
+  } catch (error) {
+    if (findErrno(error) !== 'ENOENT') throw error;
   }
 }

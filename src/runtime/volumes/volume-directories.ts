@@ -20,6 +20,8 @@ import { exists, LOST_AND_FOUND, openDirectory, syncDirectory } from './director
 import { isMountPoint as isMounted } from './disk-roots.js';
 import { hasAnyFile } from './identity/find-file.js';
 import { VolumeIdentities } from './identity/volume-identities.js';
+import type { MountedDisk } from './network/mounted-disk.js';
+import { dataDirectoryOf, type MountRecord } from './network-disk.js';
 import { ImportStaging } from './transfer/import-staging.js';
 import { COMMAND_OUTPUT_PREFIX } from './transfer/pack-volume.js';
 import { VolumeImporters } from './transfer/volume-importers.js';
@@ -29,6 +31,7 @@ import {
   type Volume,
   type VolumeDisk,
   volumeDirectory,
+  volumeKey,
   volumesDirectory,
 } from './volume.js';
 import { VolumeLocks } from './volume-locks.js';
@@ -50,6 +53,8 @@ export interface VolumeDirectoriesOptions {
   readonly workDir: string;
   readonly logger: Logger;
   readonly clock?: Clock;
+  /** Returns the record of a network volume, or undefined for a local one. */
+  findMount?(volume: Volume): MountRecord | undefined;
   /** Replaces the lookup in the kernel's mount table. */
   isMountPoint?(path: string): Promise<boolean>;
 }
@@ -57,6 +62,8 @@ export interface VolumeDirectoriesOptions {
 export class VolumeDirectories {
   readonly locks = new VolumeLocks();
   readonly identities: VolumeIdentities;
+  /** The network volumes that have passed their identity check, by `volumeKey`, until their unmount begins. */
+  readonly networkDisks = new Map<string, MountedDisk>();
   readonly #options: VolumeDirectoriesOptions;
 
   constructor(options: VolumeDirectoriesOptions) {
@@ -64,22 +71,44 @@ export class VolumeDirectories {
     this.identities = new VolumeIdentities({
       clock: systemClock,
       ...options,
-      isPresent: async (volume) => (await this.findMissing([volume])).length === 0,
+      isPresent: async (volume) =>
+        options.findMount?.(volume) === undefined
+          ? (await this.findMissing([volume])).length === 0
+          : this.networkDisks.has(volumeKey(volume)),
+      networkFileOf: (volume) => this.networkDisks.get(volumeKey(volume))?.identityFile,
       isPartlyReplaced: (volume) => this.stagingOf(volume).isPartlyReplaced(),
       hasFiles: (volume, syncs) => this.#hasFiles(volume, syncs),
     });
   }
 
+  /** Returns the directory of a volume's files. Call `requireMounted` before using it. */
   path(volume: Volume): string {
-    return volumeDirectory(this.#options.workDir, volume);
+    const mount = this.#options.findMount?.(volume);
+    return mount === undefined ? volumeDirectory(this.#options.workDir, volume) : dataDirectoryOf(mount);
+  }
+
+  /** Returns undefined for a local volume. Throws for a network volume whose files are not accessible. */
+  networkDiskOf(volume: Volume): MountedDisk | undefined {
+    const mount = this.#options.findMount?.(volume);
+    const disk = this.networkDisks.get(volumeKey(volume));
+    if (mount !== undefined && disk === undefined) throw notMountedError(mount);
+    return disk;
+  }
+
+  /** Throws if a network volume is not in the state `mounted`, or does not respond. */
+  async requireMounted(volume: Volume): Promise<void> {
+    const mount = this.#options.findMount?.(volume);
+    if (mount !== undefined && mount.state !== 'mounted') throw notMountedError(mount);
+    await this.networkDiskOf(volume)?.probe();
   }
 
   stagingOf(volume: Volume): ImportStaging {
-    return new ImportStaging(this.#options.workDir, volume, (atMs) => this.identities.recordImport(volume, atMs));
+    const recordImport = (atMs: number) => this.identities.recordImport(volume, atMs);
+    return new ImportStaging(this.#options.workDir, volume, recordImport, this.networkDiskOf(volume));
   }
 
   importersOf(volume: Volume): VolumeImporters {
-    return new VolumeImporters(this.#options.workDir, volume);
+    return new VolumeImporters(this.#options.workDir, volume, this.networkDiskOf(volume)?.root);
   }
 
   /** Applies a change. On failure, throws DISK and rolls back everything except data deleted from a MOUNT disk. */
@@ -103,6 +132,7 @@ export class VolumeDirectories {
   ): Promise<string> {
     const path = this.path(volume);
     try {
+      await this.requireMounted(volume);
       await this.#requireRoot(volume.backingDisk);
       await this.#requireNoTransfer(volume);
       await this.importersOf(volume).admit(user);
@@ -185,6 +215,8 @@ export class VolumeDirectories {
 
   /** Resolves to undefined if the volume cannot be searched, for example by an agent without root. */
   #hasFiles(volume: Volume, syncs: boolean): Promise<boolean | undefined> {
+    const disk = this.networkDiskOf(volume);
+    if (disk !== undefined) return disk.hasFiles(syncs).catch(() => undefined);
     const { reservedNames, volumeDir } = this.stagingOf(volume);
     const isExcluded = (name: string) => reservedNames.includes(name) || name.startsWith(COMMAND_OUTPUT_PREFIX);
     return hasAnyFile(volumeDir, { isExcluded, syncs }).catch(() => undefined);
@@ -300,6 +332,13 @@ async function emptyDirectory(path: string): Promise<void> {
 
 async function entriesOf(path: string): Promise<readonly Dirent[]> {
   return readdir(path, { withFileTypes: true }).catch(() => []);
+}
+
+function notMountedError({ error, state }: MountRecord): MesoError {
+  const cause = error === undefined ? state : `${state}: ${error}`;
+  return diskError(
+    `the volume's network storage is not mounted (${cause}). Wait until "mesoctl volume list" shows it as held`,
+  );
 }
 
 function diskError(message: string, cause?: unknown): MesoError {

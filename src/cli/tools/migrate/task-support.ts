@@ -140,7 +140,7 @@ function specOf(task: mesos.TaskInfo, executor: mesos.ExecutorInfo | undefined):
     {
       environment: {},
       sandboxDir: '/o/containers/c',
-      volumes: listPersistentVolumeMounts('/', owner),
+      volumes: listPersistentVolumeMounts({ path: ({ id }) => `/volumes/${id}` }, owner),
       switchUser: true,
     },
   );

@@ -13,11 +13,11 @@ import { syncDirectorySync } from '../../../base/system/durable-file.js';
 import { corruptCheckpointError, toCheckpointError } from './checkpoint-error.js';
 import { checkpointFile } from './location.js';
 import { restorePreservedWalFile } from './reserved-space.js';
-import { createTables } from './tables.js';
+import { createTables, MOUNTS_CHECKPOINT_FORMAT } from './tables.js';
 
 /**
  * Schema version of the tables and their messages, stored in user_version. Version 1 was never released; version 2 has
- * no executors table.
+ * no executors table. The first network volume raises it to MOUNTS_CHECKPOINT_FORMAT.
  */
 export const CHECKPOINT_FORMAT = 3;
 /** "meso" in ASCII. Distinguishes a checkpoint from other SQLite files. */
@@ -82,10 +82,10 @@ function findOwner(path: string): string | undefined {
 
 function prepare(database: Database, file: string): void {
   const format = Number(database.pragma('user_version', { simple: true }));
-  if (format > CHECKPOINT_FORMAT)
+  if (format > MOUNTS_CHECKPOINT_FORMAT)
     throw new MesoError(
       'WORK_DIR_NEWER',
-      `${file} has format ${format}, but this version of mesoctl supports formats up to ${CHECKPOINT_FORMAT}`,
+      `${file} has format ${format}, but this version of mesoctl supports formats up to ${MOUNTS_CHECKPOINT_FORMAT}`,
       { details: { file, format }, suggestions: ['run the newer version of mesoctl that wrote this checkpoint'] },
     );
   const decision = String(database.pragma('quick_check(1)', { simple: true }));

@@ -2,9 +2,11 @@
  * Converts between the core's checkpoint changes and table rows, each a key and one encoded message. An undecodable row
  * means a corrupt file. It is never skipped, because that could lose a task.
  */
+
 import { MesoError } from '../../../base/error.js';
 import { formatUuid } from '../../../base/random.js';
 import { isRejection } from '../../../base/rejection.js';
+import type { MountRecord } from '../../../runtime/volumes/network-disk.js';
 import { decodeProtobuf, encodeProtobuf } from '../../../wire/codec.js';
 import * as checkpoint from '../../../wire/gen/mesoctl-checkpoint.js';
 import type { MessageType } from '../../../wire/schema.js';
@@ -20,11 +22,12 @@ export const KEY_COLUMNS = {
   containers: ['container_id'],
   resources: ['slot'],
   operations: ['uuid'],
+  mounts: ['role', 'id'],
 } as const;
 
 export type TableName = keyof typeof KEY_COLUMNS;
 /** Tables that survive a clear, because reservations and volumes outlive the agent id. */
-const PRESERVED_TABLES: readonly TableName[] = ['resources'];
+const PRESERVED_TABLES: readonly TableName[] = ['resources', 'mounts'];
 export const TABLE_NAMES = Object.keys(KEY_COLUMNS) as readonly TableName[];
 
 export type RowKey = readonly (string | number)[];
@@ -79,6 +82,10 @@ export function encodeChange(change: CheckpointChange): readonly RowChange[] {
       const resources = { resources: [...change.resources] };
       return [put('resources', [0], encodeProtobuf(checkpoint.Resources, resources))];
     }
+    case 'put-mount':
+      return [put('mounts', [change.mount.role, change.mount.id], Buffer.from(JSON.stringify(change.mount)))];
+    case 'remove-mount':
+      return [remove('mounts', [change.mount.role, change.mount.id])];
     case 'put-operation': {
       const key = [formatUuid(change.operation.uuid)];
       return [put('operations', key, encodeProtobuf(checkpoint.Operation, change.operation))];
@@ -103,7 +110,16 @@ export function decodeCheckpointState(records: EncodedRowsByTable): CheckpointSt
       ({ resources }) => resources ?? [],
     ),
     operations: decodeAll(checkpoint.Operation, records.operations, 'operations'),
+    ...(records.mounts.length > 0 && { mounts: records.mounts.map(decodeMount) }),
   };
+}
+
+function decodeMount(record: Uint8Array): MountRecord {
+  try {
+    return JSON.parse(Buffer.from(record).toString()) as MountRecord;
+  } catch (cause) {
+    throw new MesoError('WORK_DIR_CORRUPT', 'cannot decode a row of table mounts: it is not JSON', { cause });
+  }
 }
 
 function decodeAll<T extends object>(type: MessageType<T>, records: readonly Uint8Array[], table: TableName): T[] {

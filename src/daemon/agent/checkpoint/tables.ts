@@ -9,6 +9,12 @@ import { getOrInsert } from '../../../base/get-or-insert.js';
 import type { Durability } from '../core/protocol.js';
 import { type EncodedRowsByTable, KEY_COLUMNS, type RowChange, TABLE_NAMES, type TableName } from './rows.js';
 
+/**
+ * The format of a checkpoint that has ever had a network volume. Earlier releases refuse it, because they would treat the
+ * volume as a local one. A file of an earlier format may lack the table `mounts`.
+ */
+export const MOUNTS_CHECKPOINT_FORMAT = 4;
+
 const NUMERIC_COLUMNS: ReadonlySet<string> = new Set(['slot', 'position']);
 
 /** Precomputed upsert SQL. Building and looking up the string per row would add 20% to SQLite's own cost. */
@@ -74,11 +80,20 @@ export class CheckpointTables {
       containers: this.#read('containers'),
       resources: this.#read('resources'),
       operations: this.#read('operations'),
+      mounts: this.#hasMountsFormat() ? this.#read('mounts') : [],
     };
+  }
+
+  #hasMountsFormat(): boolean {
+    return this.#database.pragma('user_version', { simple: true }) === MOUNTS_CHECKPOINT_FORMAT;
   }
 
   #apply(change: RowChange): void {
     const { key, table } = change;
+    if (table === 'mounts' && !this.#hasMountsFormat()) {
+      createTables(this.#database);
+      this.#database.pragma(`user_version = ${MOUNTS_CHECKPOINT_FORMAT}`);
+    }
     if (change.kind === 'put') this.#prepare(PUTS[table]).run(...key, change.record);
     else
       this.#prepare(

@@ -54,11 +54,12 @@ import {
 import { preemptRevocableExecutor, updateRevocableResources } from './lifecycle/revocable.js';
 import { AgentShutdown } from './lifecycle/shutdown.js';
 import type { AgentView } from './model/view.js';
+import { onMountProgress } from './operations/mount-records.js';
 import { OfferOperationProcessor } from './operations/operations.js';
+import { reportVolumes, setVolumeIdentities } from './operations/volume-reports.js';
 import type { AgentCoreOptions } from './options.js';
 import type { AgentEffect, AgentEvent } from './protocol.js';
 import { Registration } from './registration/registration.js';
-import { setVolumeIdentities } from './registration/volume-reports.js';
 import { type AgentStepContext, type AgentTimer, sendWhenDurable, updateAgentAddress } from './step/context.js';
 import { getContainerExecutor } from './step/live.js';
 import { Outbox } from './step/outbox.js';
@@ -189,6 +190,13 @@ class AgentSteps implements AgentCore {
         break;
       case 'volume-identities':
         setVolumeIdentities(context, event.identities);
+        break;
+      case 'mount-progress':
+        onMountProgress(context, event.volume, event.progress);
+        break;
+      case 'csi-nodes':
+        context.state.csiNodes = event.nodes;
+        reportVolumes(context);
         break;
       case 'limit-readings':
         setLimitReadings(context, event.readings);
@@ -330,6 +338,7 @@ function createContext(options: AgentCoreOptions): AgentStepContext {
       total: Resources.of(options.agentInfo.resources ?? []),
       revocable: Resources.empty,
       operations: new Map(),
+      mounts: new Map(),
       drain: undefined,
       full: undefined,
       frameworks: new Map(),
@@ -380,6 +389,7 @@ function createView({ state, streams }: TaskContext, registration: Registration)
       return state.forbidsRoot;
     },
     operations: state.operations,
+    mounts: state.mounts,
     get clusterId() {
       return state.clusterId;
     },

@@ -1,10 +1,12 @@
 /** The options of an agent core, which reads no other configuration. */
+
 import type { Instant } from '../../../base/clock.js';
 import type { Random } from '../../../base/random.js';
 import type { Approver } from '../../../security/rules/approver.js';
 import type { AgentFeatures } from '../../../wire/agent-features.js';
 import type { PrivatePortRules } from '../../../wire/gen/mesoctl-scopes.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
+import type { MountRequest } from '../../../wire/network-volumes.js';
 import type { AgentConfig } from '../../config/agent-config.js';
 
 export interface AgentCoreOptions {
@@ -46,6 +48,8 @@ export interface AgentCoreOptions {
   readonly privatePortRules?: PrivatePortRules | undefined;
   /** The host's boot id, which changes on every reboot. */
   readonly bootId: string;
+  /** Returns the directory for a network volume's mount points, or undefined if the agent lacks its plugin. Pure. */
+  mountDirectoryOf?(request: MountRequest): string | undefined;
   /** A unique id of this process, by which a master recognizes registration retries. */
   readonly instance?: string | undefined;
   /** The source of uuids and jitter. Must be unpredictable in production. */

@@ -12,6 +12,7 @@ import type {
   ContainerSpec,
   ContainerTermination,
 } from '../../../runtime/containerizer.js';
+import type { MountProgress, MountRecord } from '../../../runtime/volumes/network-disk.js';
 import type { Volume } from '../../../runtime/volumes/volume.js';
 import type { ConfinedTeam } from '../../../security/rules/team-policy.js';
 import type { ReportedCause } from '../../../wire/failure-cause.js';
@@ -21,6 +22,7 @@ import type * as link from '../../../wire/gen/mesoctl-link.js';
 import type { LimitReading } from '../../../wire/gen/mesoctl-problems.js';
 import type { PrivatePort } from '../../../wire/gen/mesoctl-scopes.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
+import type { CsiNode, MountRequest } from '../../../wire/network-volumes.js';
 import type { VolumeIdentity } from '../../../wire/volume-identity.js';
 
 /** The contents of the checkpoint when this process opened it. */
@@ -34,6 +36,8 @@ export interface CheckpointState {
   readonly containers: readonly checkpoint.Container[];
   /** Dynamic reservations and volumes. */
   readonly resources: readonly mesos.Resource[];
+  /** The network volumes. Undefined if there are none. */
+  readonly mounts?: readonly MountRecord[] | undefined;
   /** Unordered. At most one is pending. */
   readonly operations: readonly checkpoint.Operation[];
 }
@@ -193,6 +197,8 @@ export type AgentEvent =
     }
   /** The durable identities of all persistent volumes. */
   | { readonly kind: 'volume-identities'; readonly identities: readonly VolumeIdentity[] }
+  | { readonly kind: 'mount-progress'; readonly volume: Volume; readonly progress: MountProgress }
+  | { readonly kind: 'csi-nodes'; readonly nodes: readonly CsiNode[] }
   | { readonly kind: 'limit-readings'; readonly readings: readonly LimitReading[] }
   | { readonly kind: 'unanswered-ports'; readonly ports: readonly PrivatePort[] }
   | { readonly kind: 'firewall-block'; readonly block: link.FirewallBlock | undefined }
@@ -236,9 +242,10 @@ export type CheckpointChange =
   | { readonly kind: 'remove-container'; readonly containerId: string }
   /** Replaces all dynamic reservations and volumes. */
   | { readonly kind: 'put-resources'; readonly resources: readonly mesos.Resource[] }
+  | { readonly kind: 'put-mount' | 'remove-mount'; readonly mount: MountRecord }
   | { readonly kind: 'put-operation'; readonly operation: checkpoint.Operation }
   | { readonly kind: 'remove-operation'; readonly uuid: Uint8Array }
-  /** Removes everything except reservations and volumes, which outlive the agent id. */
+  /** Removes everything except reservations, volumes and mounts, which outlive the agent id. */
   | { readonly kind: 'clear' };
 
 /**
@@ -316,6 +323,15 @@ export type AgentEffect =
       readonly create: readonly Volume[];
       readonly destroy: readonly Volume[];
     }
+  /** These three start the work on a network volume, which results in `mount-progress` events. */
+  | {
+      readonly type: 'afterPersist';
+      readonly kind: 'mount-volume';
+      readonly mount: MountRecord;
+      readonly request: MountRequest;
+    }
+  | { readonly type: 'now'; readonly kind: 'resume-mount'; readonly mount: MountRecord }
+  | { readonly type: 'afterPersist'; readonly kind: 'unmount-volume'; readonly mount: MountRecord }
   /** The master has assigned the agent id, so directories named after it may be created. */
   | { readonly type: 'afterPersist'; readonly kind: 'admitted'; readonly agentId: string }
   | { readonly type: 'afterPersist'; readonly kind: 'end'; readonly end: AgentCoreExitReason }

@@ -1,4 +1,5 @@
 /** The dependencies of the agent's HTTP handlers, created in wiring/create-handler-context.ts. */
+
 import type { Clock } from '../../../base/clock.js';
 import type { Exchange } from '../../../http/exchange.js';
 import type { Containerizer } from '../../../runtime/containerizer.js';
@@ -8,6 +9,7 @@ import type { VolumeIdentities } from '../../../runtime/volumes/identity/volume-
 import type { ArchiveSource } from '../../../runtime/volumes/transfer/transfer-process.js';
 import type { VolumeClones } from '../../../runtime/volumes/transfer/volume-clones.js';
 import type { VolumeTransfers } from '../../../runtime/volumes/transfer/volume-transfers.js';
+import type { Volume } from '../../../runtime/volumes/volume.js';
 import type { Action } from '../../../security/rules/actions.js';
 import type * as executor from '../../../wire/gen/executor.js';
 import type { AgentConfig } from '../../config/agent-config.js';
@@ -52,6 +54,7 @@ export interface AgentHandlerContext {
   fetchProgress: Fetcher['progressOf'];
   /** Returns the size of a volume's directory at its last periodic measurement. */
   usedBytesOf(directory: string): number | undefined;
+  volumePathOf(volume: Volume): string;
   readonly transfers: VolumeTransfers;
   readonly volumeIdentities: Pick<VolumeIdentities, 'find'>;
   readonly clones: VolumeClones;

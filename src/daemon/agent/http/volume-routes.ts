@@ -1,5 +1,6 @@
 /** Serves `/volumes`: the agent's persistent volumes, their usage, and their contents as tar streams. See docs/reference/extension-api.md#volumes. */
 
+import { BYTES_PER_MB } from '../../../base/byte-units.js';
 import { getErrorMessage } from '../../../base/error.js';
 import { isRejection, type Rejection, reject } from '../../../base/rejection.js';
 import { type Deferred, deferred } from '../../../base/system/deferred.js';
@@ -10,7 +11,7 @@ import { OPERATOR_STREAM_LIMITS, type StreamWriter } from '../../../http/stream-
 import { openBelow } from '../../../runtime/sandbox/opened-node.js';
 import type { ArchiveSink, ArchiveSource } from '../../../runtime/volumes/transfer/transfer-process.js';
 import { OtherUsersVolumeError, type TransferRequest } from '../../../runtime/volumes/transfer/volume-transfers.js';
-import { describeVolume, volumeDirectory, volumeKey } from '../../../runtime/volumes/volume.js';
+import { describeVolume, volumeKey } from '../../../runtime/volumes/volume.js';
 import { mayActAsRoot } from '../../../security/rules/root-user.js';
 import {
   type AgentVolume,
@@ -76,7 +77,7 @@ function listVolumes(context: AgentHandlerContext, exchange: Exchange): void {
     .filter((volume) => findDeniedVolumeAction(exchange, 'view', volume) === undefined)
     .map((volume): AgentVolume => {
       const { id, role, sizeBytes, usedBy } = volume;
-      const directory = volumeDirectory(context.config.workDir, volume);
+      const directory = context.volumePathOf(volume);
       const identity = context.volumeIdentities.find(volume);
       return {
         role,
@@ -223,7 +224,8 @@ function knownVolumes({ transfers }: AgentHandlerContext, view: AgentView): read
   return listSizedVolumes(view.total.toWire()).map((volume) => {
     const activity = transfers.activityOf(volume);
     const usedBy = activity === undefined ? users.get(volumeKey(volume)) : `a running ${activity}`;
-    return { ...volume, usedBy };
+    const mount = view.mounts.get(volumeKey(volume));
+    return { ...volume, usedBy, sizeBytes: mount ? Math.round(mount.size * BYTES_PER_MB) : volume.sizeBytes };
   });
 }
 

@@ -14,7 +14,7 @@ import type { AgentView, ExecutorView, TaskView } from '../core/model/view.js';
 import { buildAttachStreamsSpec, resolveProcessUser, resolveTaskWorkingDir } from '../shell/container-spec.js';
 import type { ExecParent } from '../shell/exec-processes.js';
 import { type TaskEnvironmentOptions, taskEnvironment } from '../shell/task-environment.js';
-import { listAttachedTaskVolumes, listPersistentVolumeMounts } from '../shell/task-volumes.js';
+import { listAttachedTaskVolumes, listPersistentVolumeMounts, type VolumePaths } from '../shell/task-volumes.js';
 
 export interface ExecTarget extends ExecParent {
   /** The container's id in the APIs. A group task's id has a parent. */
@@ -26,7 +26,7 @@ export interface ExecTarget extends ExecParent {
 }
 
 export interface ExecTargetDeps extends Pick<TaskEnvironmentOptions, 'agentId' | 'config' | 'endpoint'> {
-  readonly workDir: string;
+  readonly volumes: VolumePaths;
   sandboxPath(run: Pick<ExecutorView, 'frameworkId' | 'executorId' | 'container'>): string;
   imageOf(containerId: string): ProvisionedImage | undefined;
 }
@@ -49,7 +49,7 @@ function describeExecTarget(
   run: ExecutorView | TaskView,
   framework: mesos.FrameworkInfo,
   team: ExecutorView['team'],
-  { agentId, config, endpoint, imageOf, sandboxPath, workDir }: ExecTargetDeps,
+  { agentId, config, endpoint, imageOf, sandboxPath, volumes }: ExecTargetDeps,
 ): ExecTarget {
   const isTask = 'taskId' in run;
   const [first] = isTask ? [run] : run.tasks.values();
@@ -72,8 +72,8 @@ function describeExecTarget(
     workingDir: resolveTaskWorkingDir({ executor, task }, image),
     streams: buildAttachStreamsSpec(executor ?? task),
     volumes: [
-      ...listPersistentVolumeMounts(workDir, executor ?? task),
-      ...(isTask ? [] : listAttachedTaskVolumes(workDir, run)),
+      ...listPersistentVolumeMounts(volumes, executor ?? task),
+      ...(isTask ? [] : listAttachedTaskVolumes(volumes, run)),
     ],
   };
 }

@@ -20,7 +20,10 @@ import type { Poller } from '../../../runtime/monitoring/poller.js';
 import type { PrivatePortStore } from '../../../runtime/network/private-port-store.js';
 import { agentScopeKey, type ScopeStore } from '../../../runtime/network/scope-store.js';
 import { readExpectedVolumes } from '../../../runtime/volumes/identity/expectations.js';
+import type { NetworkMounts } from '../../../runtime/volumes/network/network-mounts.js';
+import type { MountProgress } from '../../../runtime/volumes/network-disk.js';
 import type { VolumeClones } from '../../../runtime/volumes/transfer/volume-clones.js';
+import type { Volume } from '../../../runtime/volumes/volume.js';
 import type { VolumeDirectories } from '../../../runtime/volumes/volume-directories.js';
 import { BACKUP_PLAN_VARIABLE, isBackupTask } from '../../../wire/backup-task.js';
 import { type LearnedMasterStore, LinkClient } from '../../link/link-client.js';
@@ -70,6 +73,8 @@ export interface AgentShellOptions extends LaunchPreparerOptions {
   readonly store: Pick<CheckpointStore, 'commit'>;
   readonly volumes: VolumeDirectories;
   readonly clones: VolumeClones;
+  /** Undefined if the agent has neither CSI plugins nor network volumes. */
+  readonly networkMounts?: NetworkMounts | undefined;
   readonly secretValues: SecretValueStore;
   /** Undefined unless the agent runs as root. */
   readonly scopes?: ScopeStore | undefined;
@@ -158,7 +163,7 @@ export class AgentShell {
       pauses: options.clones,
       post: (event) => this.#driver.post(event),
     });
-    this.disks = new DiskMonitor(config, core.view);
+    this.disks = new DiskMonitor(config, core.view, options.volumes.networkDisks);
     options.privatePorts?.watchUnanswered((ports) => this.#driver.post({ kind: 'unanswered-ports', ports }));
     this.#hostMonitor = new HostResourceMonitor({
       clock,
@@ -233,6 +238,7 @@ export class AgentShell {
     await this.#driver.postDurably({ kind: 'recovered', checkpoint, containerStates, secrets: secretValues.load() });
     this.#volumeGate.recover();
     volumes.identities.watch((identities) => this.#driver.post({ kind: 'volume-identities', identities }));
+    this.#options.networkMounts?.watchNodes((nodes) => this.#driver.post({ kind: 'csi-nodes', nodes }));
     this.#options.drivers?.listener.open();
     await this.#hostMonitor.checkNow();
     const live = liveContainerIdsIn(this.#options.core.view);
@@ -394,6 +400,15 @@ export class AgentShell {
       case 'change-volumes':
         void this.#changeVolumes(effect);
         break;
+      case 'mount-volume':
+        this.#options.networkMounts?.mount(effect.mount, effect.request, this.#progressListenerOf(effect.mount));
+        break;
+      case 'resume-mount':
+        this.#options.networkMounts?.resume(effect.mount, this.#progressListenerOf(effect.mount));
+        break;
+      case 'unmount-volume':
+        this.#options.networkMounts?.unmount(effect.mount, this.#progressListenerOf(effect.mount));
+        break;
       case 'admitted':
         void this.#preparer.openSandboxes(effect.agentId);
         break;
@@ -432,6 +447,10 @@ export class AgentShell {
     }
   }
 
+  #progressListenerOf(volume: Volume): (progress: MountProgress) => void {
+    return (progress) => this.#driver.post({ kind: 'mount-progress', volume, progress });
+  }
+
   /** Sends SIGTERM, or SIGINT to a backup. The grace period starts even if signaling fails. */
   #terminate(containerId: string): Promise<void> {
     // Every process gets the signal, and restic before 0.17 removes its lock from the repository only after SIGINT.
@@ -457,9 +476,9 @@ export class AgentShell {
 
   async #resize(effect: Extract<ShellEffect, { readonly kind: 'resize-container' }>): Promise<void> {
     const { containerId, size, volumes } = effect;
-    const { config, containerizer, logger } = this.#options;
+    const { containerizer, logger } = this.#options;
     const idsOf = (user?: string) => this.#preparer.idsOf(user);
-    const deps = { containerizer, gate: this.#volumeGate, workDir: config.workDir, idsOf };
+    const deps = { containerizer, gate: this.#volumeGate, idsOf };
     try {
       await containerizer.update(containerId, size);
       const volumeFailures = volumes && (await this.#volumes.attach(containerId, volumes, deps));

@@ -1,9 +1,17 @@
 /** Takes the readings of the agent's disks and volumes, and finds what uses the most of a disk that is nearly full. */
 
+import { BYTES_PER_MB } from '../../../base/byte-units.js';
 import { measureDirectory } from '../../../runtime/disk/disk-meter.js';
 import { Poller } from '../../../runtime/monitoring/poller.js';
 import { runDir } from '../../../runtime/sandbox/paths.js';
-import { diskRootDirectory, findVolumeDisks, volumeDirectory } from '../../../runtime/volumes/volume.js';
+import type { MountedDisk } from '../../../runtime/volumes/network/mounted-disk.js';
+import {
+  diskRootDirectory,
+  findVolumeDisks,
+  type Volume,
+  volumeDirectory,
+  volumeKey,
+} from '../../../runtime/volumes/volume.js';
 import type { LimitReading_Consumer } from '../../../wire/gen/mesoctl-problems.js';
 import { isNearLimit, MONITORED_LIMITS, type Reading } from '../../../wire/monitored-limits.js';
 import type { AgentConfig } from '../../config/agent-config.js';
@@ -39,7 +47,8 @@ export class DiskMonitor {
 
   constructor(
     private readonly config: DiskConfig,
-    private readonly view: Pick<AgentView, 'agentInfo' | 'frameworks' | 'total'>,
+    private readonly view: Pick<AgentView, 'agentInfo' | 'frameworks' | 'mounts' | 'total'>,
+    private readonly networkDisks: ReadonlyMap<string, Pick<MountedDisk, 'dataDir' | 'space'>> = new Map(),
   ) {
     const poll = () => this.#measure();
     this.#poller = new Poller({
@@ -52,7 +61,8 @@ export class DiskMonitor {
   }
 
   usedBytesOf(directory: string): number | undefined {
-    return this.#sizes.get(directory);
+    const space = [...this.networkDisks.values()].find(({ dataDir }) => dataDir === directory)?.space;
+    return space === undefined ? this.#sizes.get(directory) : space.total - space.free;
   }
 
   /** Reads the disks now, and adds the last measurements of the volumes. Never rejects. */
@@ -68,7 +78,17 @@ export class DiskMonitor {
     const volumes = this.#listVolumes().map(
       ({ limit, owner, path }): Reading => ({ ...owner, kind: 'volume', used: this.#sizes.get(path), limit }),
     );
-    return [...disks, ...volumes];
+    // A walk over a network volume could hang, so the reading is that of its file system at the last check.
+    const mounted = [...this.view.mounts].map(([key, mount]): Reading => {
+      const space = this.networkDisks.get(key)?.space;
+      return {
+        ...ownerOf(mount),
+        kind: 'volume',
+        used: space && space.total - space.free,
+        limit: space?.total ?? mount.size * BYTES_PER_MB,
+      };
+    });
+    return [...disks, ...volumes, ...mounted];
   }
 
   close(): Promise<void> {
@@ -99,10 +119,13 @@ export class DiskMonitor {
 
   #listVolumes(): (Directory & { readonly limit: number })[] {
     const { workDir } = this.config;
-    return listSizedVolumes(this.view.total.toWire()).map((volume) => ({
+    const local = listSizedVolumes(this.view.total.toWire()).filter(
+      (volume) => !this.view.mounts.has(volumeKey(volume)),
+    );
+    return local.map((volume) => ({
       path: volumeDirectory(workDir, volume),
       disk: diskRootDirectory(workDir, volume.backingDisk),
-      owner: { subject: { kind: 'volume', id: volume.id, name: shortVolumeName(volume.id) }, role: volume.role },
+      owner: ownerOf(volume),
       limit: volume.sizeBytes,
     }));
   }
@@ -123,6 +146,10 @@ export class DiskMonitor {
         },
       }));
   }
+}
+
+function ownerOf({ id, role }: Volume): Directory['owner'] {
+  return { subject: { kind: 'volume', id, name: shortVolumeName(id) }, role };
 }
 
 /** Shortens the persistence id of an app's volume, such as `shop_db#data#UUID`, to `shop/db:data`. */

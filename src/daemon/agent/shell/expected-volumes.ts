@@ -8,14 +8,15 @@ import { parsePersistentVolume, type Volume, volumeKey } from '../../../runtime/
 import type * as mesos from '../../../wire/gen/mesos.js';
 import type { CheckpointState } from '../core/protocol.js';
 
-/** Excludes volumes with a pending DESTROY, which may be partly done and will be repeated. */
+/** Excludes network volumes, and those with a pending DESTROY, which may be partly done and will be repeated. */
 export function expectedVolumes({
+  mounts = [],
   operations,
   resources,
-}: Pick<CheckpointState, 'operations' | 'resources'>): readonly Volume[] {
+}: Pick<CheckpointState, 'mounts' | 'operations' | 'resources'>): readonly Volume[] {
   const pending = operations.filter(({ status }) => status.state === 'OPERATION_PENDING');
   const doomed = volumesIn(pending.flatMap(({ info }) => info.destroy?.volumes ?? []));
-  const keys = new Set(doomed.map(volumeKey));
+  const keys = new Set([...doomed, ...mounts].map(volumeKey));
   return volumesIn(resources).filter((volume) => !keys.has(volumeKey(volume)));
 }
 

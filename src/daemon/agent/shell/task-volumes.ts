@@ -12,7 +12,7 @@ import { launchesWithDockerSemantics } from '../../../runtime/docker-semantics/r
 import type { Owner } from '../../../runtime/sandbox/mkdir-beneath.js';
 import { orFailLaunch } from '../../../runtime/volumes/requested-volumes.js';
 import { volumesToAttachForTask } from '../../../runtime/volumes/task-volume-uses.js';
-import { parseVolumeUses, type VolumeUse, volumeDirectory, volumeKey } from '../../../runtime/volumes/volume.js';
+import { parseVolumeUses, type VolumeUse, volumeKey } from '../../../runtime/volumes/volume.js';
 import type { VolumeDirectories } from '../../../runtime/volumes/volume-directories.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
 import { isTerminal } from '../../../wire/task-state.js';
@@ -23,18 +23,22 @@ import { commandOrFrameworkUser } from './container-spec.js';
 import { volumesIn } from './expected-volumes.js';
 import type { VolumeGate } from './volume-gate.js';
 
+export type VolumePaths = Pick<VolumeDirectories, 'path'>;
+
 interface AttachDeps {
   readonly containerizer: Pick<Containerizer, 'updateVolumes'>;
   readonly gate: Pick<VolumeGate, 'admitAttached' | 'setAttached'>;
-  readonly workDir: string;
   idsOf(user: string | undefined): Promise<Owner | undefined>;
 }
 
 export class TaskVolumes {
-  readonly #directories: Pick<VolumeDirectories, 'acquire' | 'locks'>;
+  readonly #directories: Pick<VolumeDirectories, 'acquire' | 'locks' | 'path'>;
   readonly #liveTasks: () => readonly TaskView[];
 
-  constructor(directories: Pick<VolumeDirectories, 'acquire' | 'locks'>, liveTasks: () => readonly TaskView[]) {
+  constructor(
+    directories: Pick<VolumeDirectories, 'acquire' | 'locks' | 'path'>,
+    liveTasks: () => readonly TaskView[],
+  ) {
     this.#directories = directories;
     this.#liveTasks = liveTasks;
   }
@@ -104,7 +108,7 @@ export class TaskVolumes {
   async attach(
     containerId: string,
     { executor, framework, tasks }: TaskVolumeRequest,
-    { containerizer, gate, idsOf, workDir }: AttachDeps,
+    { containerizer, gate, idsOf }: AttachDeps,
   ): Promise<ReadonlyMap<string, string>> {
     const failures = new Map<string, string>();
     const taskIds = new Map<ContainerVolume, string>();
@@ -116,7 +120,7 @@ export class TaskVolumes {
         // may have changed its owner.
         const volumes = isNew
           ? await this.#acquire(uses, containerId, await idsOf(user), user)
-          : uses.map((use) => volumeIn(workDir, use));
+          : uses.map((use) => volumeIn(this.#directories, use));
         if (isNew) await gate.admitAttached(task);
         for (const volume of volumes) taskIds.set(volume, task.task_id.value);
       } catch (error) {
@@ -185,26 +189,26 @@ export function chooseExecutorVolumeOwner(
 
 /** Returns the persistent volumes in a task's or executor's resources, for use by nested containers. */
 export function listPersistentVolumeMounts(
-  workDir: string,
+  paths: VolumePaths,
   holder: Pick<mesos.TaskInfo, 'resources'>,
 ): readonly ContainerVolume[] {
-  return usesOf(holder).map((use) => volumeIn(workDir, use));
+  return usesOf(holder).map((use) => volumeIn(paths, use));
 }
 
 /** Returns the volumes attached to a custom executor's sandbox for its running tasks. */
 export function listAttachedTaskVolumes(
-  workDir: string,
+  paths: VolumePaths,
   { info: executor, tasks }: Pick<ExecutorView, 'info' | 'tasks'>,
 ): readonly ContainerVolume[] {
   if (executor === undefined) return [];
   return [...tasks.values()]
     .filter(({ delivery, state }) => delivery === 'sent' && !isTerminal(state))
     .flatMap(({ info }) => orFailLaunch(volumesToAttachForTask(executor, info)))
-    .map((use) => volumeIn(workDir, use));
+    .map((use) => volumeIn(paths, use));
 }
 
-function volumeIn(workDir: string, { containerPath, readOnly, volume }: VolumeUse): ContainerVolume {
-  return { source: volumeDirectory(workDir, volume), containerPath, readOnly };
+function volumeIn(paths: VolumePaths, { containerPath, readOnly, volume }: VolumeUse): ContainerVolume {
+  return { source: paths.path(volume), containerPath, readOnly };
 }
 
 /** Throws LAUNCH_FAILED if a volume would hide the `output_file` of a URI. Other fetched files are not checked. */

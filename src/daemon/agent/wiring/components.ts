@@ -14,8 +14,10 @@ import type { ImageProvisioner } from '../../../runtime/provision/images.js';
 import { SandboxCollector } from '../../../runtime/sandbox/collector.js';
 import { SandboxFiles } from '../../../runtime/sandbox/files.js';
 import { Users } from '../../../runtime/users/users.js';
+import type { NetworkMounts } from '../../../runtime/volumes/network/network-mounts.js';
 import { VolumeClones } from '../../../runtime/volumes/transfer/volume-clones.js';
 import { VolumeTransfers } from '../../../runtime/volumes/transfer/volume-transfers.js';
+import { volumeKey } from '../../../runtime/volumes/volume.js';
 import { VolumeDirectories } from '../../../runtime/volumes/volume-directories.js';
 import type { AgentConfig } from '../../config/agent-config.js';
 import { ShutdownCoordinator } from '../../lifecycle/lifecycle.js';
@@ -83,6 +85,7 @@ export class AgentComponents {
   execProcesses: ExecProcesses | undefined;
   sessions: ContainerSessionManager | undefined;
   clientContainers: ClientContainerManager | undefined;
+  networkMounts: NetworkMounts | undefined;
   core: AgentCore | undefined;
   shell: AgentShell | undefined;
   recoveryMs: number | undefined;
@@ -115,7 +118,11 @@ export class AgentComponents {
       onRemoved: (path) => logger.info({ path }, 'garbage-collected a sandbox directory'),
     });
     this.lifecycle.defer('sandbox collector', () => this.collector.close());
-    this.volumes = new VolumeDirectories({ workDir: config.workDir, logger });
+    this.volumes = new VolumeDirectories({
+      workDir: config.workDir,
+      logger,
+      findMount: (volume) => this.core?.view.mounts.get(volumeKey(volume)),
+    });
     this.transfers = new VolumeTransfers({
       directories: this.volumes,
       logger,
@@ -132,6 +139,7 @@ export class AgentComponents {
           ({ id, kill, phase }) => ({ id, isSteady: phase === 'running' && kill === undefined }),
         ),
       cgroupOf: (id) => this.containerizer?.cgroupOf?.(id),
+      networkDiskOf: (volume) => this.volumes.networkDiskOf(volume),
       commandOf: (volume) => this.#findBackupCommand(this.volumes.path(volume)),
     });
     this.lifecycle.defer('volume transfers', () => this.transfers.close());
@@ -169,7 +177,7 @@ export class AgentComponents {
     const deps: ExecTargetDeps = {
       agentId: this.agentId ?? '',
       config: this.config,
-      workDir: this.config.workDir,
+      volumes: this.volumes,
       endpoint: this.endpoint,
       sandboxPath: (run) => this.sandboxPath(run),
       imageOf: (id) => this.images.find(id),

@@ -41,6 +41,7 @@ export function createHandlerContext(agent: AgentComponents): AgentHandlerContex
     clones: agent.clones,
     findOfferedArchive: (containerId, role) => agent.shell?.backups.findArchive(containerId, role),
     usedBytesOf: (directory) => agent.shell?.disks.usedBytesOf(directory),
+    volumePathOf: (volume) => agent.volumes.path(volume),
     transfers: agent.transfers,
     volumeIdentities: agent.volumes.identities,
     images: agent.images,

@@ -9,12 +9,14 @@ import { ISOLATOR_FLAGS } from '../../../runtime/isolators/definitions.js';
 import type { LinuxContainerizerOptions } from '../../../runtime/linux/linux-containerizer-options.js';
 import { explainCopiedWorkDir, openRuntimeDir } from '../../../runtime/state/runtime-dir.js';
 import { SecretDirectory } from '../../../runtime/state/secret-directory.js';
+import type { NetworkMounts } from '../../../runtime/volumes/network/network-mounts.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
 import { ownedMasterKeysFinder, ownKeyDirectories } from '../auth/key-owners.js';
 import { checkpointDirectory } from '../checkpoint/location.js';
 import type { ParentContainer } from '../containers/client-container.js';
 import { formatContainerId } from '../containers/container-id.js';
 import { createClientContainerManager } from '../containers/create-client-containers.js';
+import type { CheckpointState } from '../core/protocol.js';
 import { masterDirectoryFinder } from '../master-directories.js';
 import type { ExecTarget } from '../sessions/exec-target.js';
 import { ContainerSessionManager } from '../sessions/sessions.js';
@@ -87,12 +89,32 @@ async function readCsiPlugins({ config, logger }: AgentComponents): Promise<CsiP
   return found;
 }
 
+/** Loads the code of network volumes, unless the agent has neither plugin files nor such volumes. */
+export async function openNetworkMounts(
+  agent: AgentComponents,
+  { mounts }: CheckpointState,
+): Promise<NetworkMounts | undefined> {
+  const { config, csiPlugins, logger, transfers, volumes } = agent;
+  if (csiPlugins === undefined && mounts === undefined) return undefined;
+  const { NetworkMounts } = await import('../../../runtime/volumes/network/network-mounts.js');
+  const networkMounts = new NetworkMounts({
+    config: csiPlugins ?? { plugins: new Map(), errors: [] },
+    directory: join(config.workDir, 'csi'),
+    directories: volumes,
+    transfers,
+    logger,
+  });
+  agent.lifecycle.defer('network mounts', () => networkMounts.close());
+  return networkMounts;
+}
+
 function containerizerOptions(
-  { config, csiPlugins, logger, networks }: AgentComponents,
+  agent: AgentComponents,
   { events, offeredMemMb, offeredPorts, recoveredRoles }: ContainerizerDeps,
   runtimeDir: string,
   { sharedParent }: SecretDirectory,
 ): LinuxContainerizerOptions {
+  const { config, csiPlugins, logger, networks } = agent;
   const findMasterDirs = masterDirectoryFinder(config.workDir, systemClock);
   return {
     runtimeDir,
@@ -106,6 +128,7 @@ function containerizerOptions(
     maxLogFiles: config.maxLogFiles,
     volumeDriverDirs: config.volumeDriverDirs,
     csiPlugins,
+    listNetworkMounts: () => Array.from(agent.core?.view.mounts.values() ?? [], ({ directory }) => directory),
     maskedDirs: [checkpointDirectory(config.workDir), ...ownKeyDirectories(config.workDir)],
     // The mask of the secrets is optional, because a container with its own /dev/shm does not have that path.
     findForeignMaskedDirs:

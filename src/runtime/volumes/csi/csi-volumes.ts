@@ -32,7 +32,7 @@ const REPEATS = { count: 10, delayMs: 1000 };
 /** The length of a volume's directory name. Plugins need only accept paths of 128 bytes. */
 const HASH_CHARS = 24;
 
-export interface CsiVolumesOptions extends SharedMountsOptions {
+export interface CsiNodeOptions {
   readonly config: CsiPluginConfig;
   /** The directory for the mounts of plugins without a `target_path_root`. */
   readonly directory: string;
@@ -40,6 +40,8 @@ export interface CsiVolumesOptions extends SharedMountsOptions {
   readonly repeats?: typeof REPEATS | undefined;
   readonly readMountTable?: (() => Promise<string>) | undefined;
 }
+
+export type CsiVolumesOptions = CsiNodeOptions & SharedMountsOptions;
 
 export class CsiVolumes extends SharedMounts<CsiVolumeRequest> {
   readonly #config: CsiPluginConfig;
@@ -61,14 +63,14 @@ export class CsiVolumes extends SharedMounts<CsiVolumeRequest> {
 }
 
 /** The `id` of a volume is the directory that contains its two mount points, `staging` and `target`. */
-class CsiNodeProtocol implements MountProtocol<CsiVolumeRequest> {
+export class CsiNodeProtocol implements MountProtocol<CsiVolumeRequest> {
   readonly field = CSI_VOLUME_FIELD;
   readonly maxUnmountAttempts = Number.POSITIVE_INFINITY;
   readonly describe = describeCsiVolume;
 
-  constructor(private readonly options: CsiVolumesOptions) {}
+  constructor(private readonly options: CsiNodeOptions) {}
 
-  createId({ driver, name, plugin }: CsiVolumeRequest): string {
+  createId({ driver, name, plugin }: Pick<CsiVolumeRequest, 'driver' | 'name' | 'plugin'>): string {
     const hash = createHash('sha256').update(`${driver}/${name}`).digest('hex').slice(0, HASH_CHARS);
     return resolve(plugin.targetPathRoot ?? join(this.options.directory, driver), hash);
   }
@@ -110,6 +112,25 @@ class CsiNodeProtocol implements MountProtocol<CsiVolumeRequest> {
     const paths = { staging_target_path: stages ? staging : undefined, target_path: target };
     const fields = { ...publish, ...paths, readonly: settings.readOnly };
     await this.#repeat(() => callCsiPlugin(plugin, csi.NodePublishVolume, fields), signal);
+  }
+
+  /** Grows the file system of a published volume, unless the plugin needs no such call. */
+  expand(
+    { id }: MountedVolume,
+    { plugin, publish }: CsiVolumeRequest,
+    bytes: number,
+    signal: AbortSignal,
+  ): Promise<void> {
+    return this.#repeat(async () => {
+      if (!(await hasCapability(plugin, csi.EXPAND_VOLUME))) return;
+      await callCsiPlugin(plugin, csi.NodeExpandVolume, {
+        volume_id: publish.volume_id,
+        volume_capability: publish.volume_capability,
+        volume_path: join(id, 'target'),
+        staging_target_path: (await usesStaging(plugin)) ? join(id, 'staging') : undefined,
+        capacity_range: { required_bytes: bytes },
+      });
+    }, signal);
   }
 
   /** `run` can repeat the calls. Without it, `UnmountRetries` does. */
@@ -201,9 +222,13 @@ function requireCompatible(current: MountSettings, wanted: MountSettings): void 
     throw new Error('it is mounted read-only for another task on this agent. Use mode RO, or stop that task first');
 }
 
-async function usesStaging(plugin: CsiPlugin): Promise<boolean> {
+function usesStaging(plugin: CsiPlugin): Promise<boolean> {
+  return hasCapability(plugin, csi.STAGE_UNSTAGE_VOLUME);
+}
+
+async function hasCapability(plugin: CsiPlugin, type: number): Promise<boolean> {
   const { capabilities = [] } = await callCsiPlugin(plugin, csi.NodeGetCapabilities, {});
-  return capabilities.some(({ rpc }) => rpc?.type === csi.STAGE_UNSTAGE_VOLUME);
+  return capabilities.some(({ rpc }) => rpc?.type === type);
 }
 
 function finalCodeOf(error: unknown): CsiError['finalCode'] {

@@ -11,7 +11,13 @@ import { type Volume, volumesDirectory } from '../volume.js';
 export interface StoredIdentity extends VolumeIdentity {
   /** Whether the volume has had a file since it was created, imported or last found emptied. */
   readonly hadFiles?: boolean | undefined;
+  /** On a network volume, the epoch of its last mount. */
+  readonly epoch?: number | undefined;
+  /** On a network volume, the size in MB to which its file system has been grown. */
+  readonly size?: number | undefined;
 }
+
+export type IdentityStore = Pick<IdentityFile, keyof IdentityFile>;
 
 /** Errors that say nothing about the file. Replacing the file after one of them could hide an older disk. */
 const TRANSIENT_ERRORS: readonly unknown[] = ['EMFILE', 'ENFILE', 'ENOMEM'];
@@ -31,10 +37,8 @@ export class IdentityFile {
   /** Returns undefined if the file is missing, damaged or belongs to another volume. */
   async read(): Promise<StoredIdentity | undefined> {
     try {
-      const stored = JSON.parse(await readFile(this.path, 'utf8')) as StoredIdentity;
-      const { backedUpAt = 0, emptiedAt = 0, generation, id, importedAt = 0, role, writtenAt = 0 } = stored;
-      const isOwn = id === this.#volume.id && role === this.#volume.role;
-      return isOwn && [generation, writtenAt, emptiedAt, importedAt, backedUpAt].every(isCounter) ? stored : undefined;
+      const stored = parseIdentity(await readFile(this.path, 'utf8'));
+      return stored?.id === this.#volume.id && stored.role === this.#volume.role ? stored : undefined;
     } catch (error) {
       if (TRANSIENT_ERRORS.includes(findErrno(error))) throw error;
       return undefined;
@@ -61,6 +65,27 @@ export class IdentityFile {
 
   async remove(): Promise<void> {
     for (const path of [this.path, `${this.path}.new`]) await rm(path, { force: true, recursive: true });
+  }
+}
+
+/** Returns undefined if the text is damaged. */
+export function parseIdentity(text: string): StoredIdentity | undefined {
+  try {
+    const stored = JSON.parse(text) as StoredIdentity;
+    const {
+      backedUpAt = 0,
+      emptiedAt = 0,
+      epoch = 0,
+      generation,
+      id,
+      importedAt = 0,
+      size = 0,
+      writtenAt = 0,
+    } = stored;
+    const hasCounters = [generation, writtenAt, emptiedAt, importedAt, backedUpAt].every(isCounter);
+    return hasCounters && typeof id === 'string' && [epoch, size].every(Number.isFinite) ? stored : undefined;
+  } catch {
+    return undefined;
   }
 }
 

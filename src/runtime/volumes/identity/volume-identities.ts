@@ -10,7 +10,7 @@ import type { Logger } from '../../../base/system/logger.js';
 import type { ExpectedVolume, VolumeIdentity } from '../../../wire/volume-identity.js';
 import { type Volume, volumeKey } from '../volume.js';
 import { requireNotEmptied, requireNotOlder } from './expectations.js';
-import { IdentityFile, type StoredIdentity } from './identity-file.js';
+import { IdentityFile, type IdentityStore, type StoredIdentity } from './identity-file.js';
 
 interface VolumeIdentitiesOptions {
   readonly workDir: string;
@@ -19,6 +19,8 @@ interface VolumeIdentitiesOptions {
   /** Whether the volume's directory exists, and its disk is mounted. */
   isPresent(volume: Volume): Promise<boolean>;
   isPartlyReplaced(volume: Volume): Promise<boolean>;
+  /** Returns the file on a mounted network volume, or undefined for any other volume. */
+  networkFileOf?(volume: Volume): IdentityStore | undefined;
   /** Whether the volume has a file. Undefined if that is unknown. With `syncs`, the file survives a power cut. */
   hasFiles(volume: Volume, syncs: boolean): Promise<boolean | undefined>;
 }
@@ -45,7 +47,7 @@ const EMPTIED: Changes = { marks: 'emptiedAt', hadFiles: false };
 
 interface Entry {
   readonly volume: Volume;
-  readonly file: IdentityFile;
+  readonly file: IdentityStore;
   /** The content of the file when it was last read or written. */
   durable: StoredIdentity | undefined;
   /** Settles when the volume's last queued operation has finished. */
@@ -60,6 +62,8 @@ type Change = (entry: Entry, stored: StoredIdentity) => Promise<unknown>;
 export class VolumeIdentities {
   readonly #options: VolumeIdentitiesOptions;
   readonly #entries = new Map<string, Entry>();
+  /** The keys of the network volumes with a periodic change in progress. */
+  readonly #updating = new Set<string>();
   #listener: ((identities: readonly VolumeIdentity[]) => void) | undefined;
   #hasChanged = false;
 
@@ -126,10 +130,7 @@ export class VolumeIdentities {
   /** Raises the generations of volumes that have a writer. */
   async recordWrites(volumes: readonly Volume[]): Promise<void> {
     const raise = this.#raising({ writtenAt: this.#now() });
-    // Concurrent writes to a frozen disk would occupy all of Node's file system threads.
-    for (const volume of volumes)
-      await this.#update(volume, async (entry, stored) => entry.hasFallen || raise(entry, stored));
-    this.#report();
+    await this.#updateEach(volumes, async (entry, stored) => entry.hasFallen || raise(entry, stored));
   }
 
   /** Raises a volume whose last writer has just ended. It also records an emptying, because no launch may follow. */
@@ -145,13 +146,11 @@ export class VolumeIdentities {
 
   /** Raises those of the volumes that have got their first file. A task must be able to write to them. */
   async recordFirstFiles(volumes: readonly Volume[]): Promise<void> {
-    for (const volume of volumes)
-      if (this.#entries.get(volumeKey(volume))?.durable?.hadFiles !== true)
-        await this.#update(volume, async (entry, stored) => {
-          if (!entry.hasFallen && (await this.#options.hasFiles(volume, true)))
-            await this.#write(entry, stored, { hadFiles: true, writtenAt: this.#now() });
-        });
-    this.#report();
+    const empty = volumes.filter((volume) => this.#entries.get(volumeKey(volume))?.durable?.hadFiles !== true);
+    await this.#updateEach(empty, async (entry, stored) => {
+      if (!entry.hasFallen && (await this.#options.hasFiles(entry.volume, true)))
+        await this.#write(entry, stored, { hadFiles: true, writtenAt: this.#now() });
+    });
   }
 
   /**
@@ -178,6 +177,23 @@ export class VolumeIdentities {
   /** Resolves when the operations that have started are finished. */
   async flush(): Promise<void> {
     await Promise.all([...this.#entries.values()].map(({ queue }) => queue));
+  }
+
+  /** Runs a periodic change. It does not wait for network volumes, and skips those that are still busy with the last one. */
+  async #updateEach(volumes: readonly Volume[], change: Change): Promise<void> {
+    for (const volume of volumes) {
+      const key = volumeKey(volume);
+      // Concurrent writes to a frozen local disk would occupy all of Node's file system threads.
+      if (this.#options.networkFileOf?.(volume) === undefined) await this.#update(volume, change);
+      else if (!this.#updating.has(key)) {
+        this.#updating.add(key);
+        void this.#update(volume, change).then(() => {
+          this.#updating.delete(key);
+          this.#report();
+        });
+      }
+    }
+    this.#report();
   }
 
   #raising(changes: Changes): Change {
@@ -256,7 +272,7 @@ export class VolumeIdentities {
   }
 
   #addEntry(volume: Volume): Entry {
-    const file = new IdentityFile(this.#options.workDir, volume);
+    const file = this.#options.networkFileOf?.(volume) ?? new IdentityFile(this.#options.workDir, volume);
     const entry = { volume, file, durable: undefined, queue: Promise.resolve(), isFailing: false };
     this.#entries.set(volumeKey(volume), entry);
     return entry;

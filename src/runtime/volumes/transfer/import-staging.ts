@@ -3,6 +3,7 @@
  * staging directory on the same file system, where its name records the progress (DESIGN.md). The caller must hold the
  * volume's lock.
  */
+
 import { createHash } from 'node:crypto';
 import type { Dirent, OpenDirOptions, Stats } from 'node:fs';
 import { chmod, lstat, mkdir, opendir, readFile, rename, rmdir } from 'node:fs/promises';
@@ -12,6 +13,7 @@ import { joinPathBytes } from '../../sandbox/opened-node.js';
 import { removeTree } from '../../sandbox/remove-tree.js';
 import { describeSystemError } from '../../util/system-error.js';
 import { exists, LOST_AND_FOUND, syncDirectory, withDirectory } from '../directory-io.js';
+import type { MountedDisk } from '../network/mounted-disk.js';
 import { type Volume, volumeDirectory, volumeKey, volumesDirectory } from '../volume.js';
 
 /** Name of the staging directory on a MOUNT disk, which has no space outside the volume. */
@@ -32,14 +34,17 @@ export class ImportStaging {
   readonly volumeDir: string;
   readonly #stagingDir: string;
   readonly #recordImport: RecordImport;
+  readonly #disk: MountedDisk | undefined;
 
-  constructor(workDir: string, volume: Volume, recordImport: RecordImport) {
+  /** `disk` is set for a network volume. */
+  constructor(workDir: string, volume: Volume, recordImport: RecordImport, disk?: MountedDisk) {
+    this.#disk = disk;
     this.#recordImport = recordImport;
-    const isMount = volume.backingDisk.kind === 'mount';
+    const isMount = disk === undefined && volume.backingDisk.kind === 'mount';
     const name = isMount ? STAGING_NAME : `imports/${createHash('sha256').update(volumeKey(volume)).digest('hex')}`;
     this.reservedNames = isMount ? [STAGING_NAME, LOST_AND_FOUND] : [];
-    this.volumeDir = `${volumeDirectory(workDir, volume)}${isMount ? '/.' : ''}`;
-    this.#stagingDir = `${volumesDirectory(workDir, volume.backingDisk)}/${name}`;
+    this.volumeDir = disk?.dataDir ?? `${volumeDirectory(workDir, volume)}${isMount ? '/.' : ''}`;
+    this.#stagingDir = disk ? `${disk.root}/import` : `${volumesDirectory(workDir, volume.backingDisk)}/${name}`;
   }
 
   async isVolumeEmpty(): Promise<boolean> {
@@ -81,6 +86,10 @@ export class ImportStaging {
 
   /** Completes a committed import and discards any other. Idempotent. Throws IncompleteImportError. */
   async recover(): Promise<void> {
+    // The storage may have begun to hang during the transfer.
+    await this.#disk?.probe().catch((cause: unknown) => {
+      throw new IncompleteImportError(`cannot access the volume: ${describeSystemError(cause)}`, { cause });
+    });
     if (!(await this.needsRecovery())) return;
     try {
       const installed = await this.#withStaging((staging) => this.#install(staging));

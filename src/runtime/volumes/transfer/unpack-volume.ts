@@ -1,4 +1,5 @@
 /** Extracts a tar stream, which may be compressed, into the staging directory of an import. No link is followed. */
+
 import { constants, statSync } from 'node:fs';
 import { BYTES_PER_MB } from '../../../base/byte-units.js';
 import { formatBytes } from '../../../base/text/format.js';
@@ -12,6 +13,7 @@ import { hintGarbageCollection } from '../../fetcher/gc-hint.js';
 import { type InodeMetadata, LayerTreeWriter } from '../../provision/layers/layer-tree.js';
 import { DeviceNodeMaker } from '../../provision/layers/node-maker.js';
 import { inodeMetadataOf, unpackFile } from '../../provision/layers/unpack-layer.js';
+import { MIN_FREE_FRACTION } from '../network-disk.js';
 import { STAGING_NAME } from './import-staging.js';
 import { importMapping, type VolumeUser } from './owner-mapping.js';
 
@@ -20,6 +22,8 @@ export interface UnpackOptions {
   readonly directory: string;
   /** Limit on the total data of all files, without their holes. */
   readonly maxBytes: number;
+  /** The part of a network volume that is not free. Undefined for a local volume. */
+  readonly occupiedBytes?: number | undefined;
   readonly user: VolumeUser | undefined;
   /** Whether regular files keep their setuid and setgid bits. */
   readonly keepsSetuid: boolean;
@@ -47,7 +51,7 @@ export async function unpackVolume(source: ByteStream, options: UnpackOptions): 
 async function unpackEntries(
   reader: TarReader,
   tree: LayerTreeWriter,
-  { directory, keepsSetuid, maxBytes, user }: UnpackOptions,
+  { directory, keepsSetuid, maxBytes, occupiedBytes, user }: UnpackOptions,
 ): Promise<VolumeImportResult> {
   const first = await reader.next();
   // A file of zeros is a valid empty archive, and must not erase a volume.
@@ -57,7 +61,7 @@ async function unpackEntries(
   for (let entry: TarEntry | undefined = first; entry !== undefined; entry = await reader.next()) {
     result.entries += 1;
     result.bytes += entry.storedBytes;
-    if (result.bytes > maxBytes) throw await tooLarge(reader, result.bytes, maxBytes);
+    if (result.bytes > maxBytes) throw await tooLarge(reader, result.bytes, maxBytes, occupiedBytes);
     const metadata = { ...inodeMetadataOf(entry), ...mapOwner(entry), mtimeSecs: Math.max(0, entry.mtimeSecs) };
     if (entry.type === '0' && !keepsSetuid && (metadata.mode & SETUID_AND_SETGID) !== 0) {
       metadata.mode &= ~SETUID_AND_SETGID;
@@ -72,13 +76,22 @@ async function unpackEntries(
 }
 
 /** Reads the rest of an oversized archive without storing it, so that the error can name the size that it needs. */
-async function tooLarge(reader: TarReader, seenBytes: number, maxBytes: number): Promise<ArchiveFailure> {
+async function tooLarge(
+  reader: TarReader,
+  seenBytes: number,
+  maxBytes: number,
+  occupiedBytes: number | undefined,
+): Promise<ArchiveFailure> {
   let bytes = seenBytes;
-  while (bytes < maxBytes * MAX_MEASURED_FACTOR) {
+  while (bytes < (maxBytes + (occupiedBytes ?? 0)) * MAX_MEASURED_FACTOR) {
     const entry = await reader.next().catch(() => undefined);
     if (entry === undefined) break;
     bytes += entry.storedBytes;
   }
+  if (occupiedBytes !== undefined)
+    return new ArchiveFailure(
+      `the volume must hold its old and new files during an import, which needs at least ${Math.ceil((occupiedBytes + bytes) / (1 - MIN_FREE_FRACTION) / BYTES_PER_MB)}M: enlarge the volume to that "size"`,
+    );
   return new ArchiveFailure(
     `the archive needs at least ${Math.ceil(bytes / BYTES_PER_MB)}M, but the volume's size and the agent's free disk space allow only ${formatBytes(maxBytes)}: free disk space, or enlarge the volume to that "size"`,
   );

@@ -1,5 +1,17 @@
 /** Clones volumes that are in use, with their tasks' backup commands or while their containers are paused. See DESIGN.md. */
-import { constants, copyFile, mkdir, mkdtemp, readdir, readFile, stat, statfs, writeFile } from 'node:fs/promises';
+
+import {
+  constants,
+  copyFile,
+  mkdir,
+  mkdtemp,
+  readdir,
+  readFile,
+  stat,
+  statfs,
+  symlink,
+  writeFile,
+} from 'node:fs/promises';
 import { setTimeout as delay } from 'node:timers/promises';
 import { assertPresent } from '../../../base/assert.js';
 import { getErrorMessage } from '../../../base/error.js';
@@ -13,6 +25,8 @@ import { PauseExpiredError, thaw, whileFrozen } from '../../cgroups/freezer.js';
 import { measureDirectory } from '../../disk/disk-meter.js';
 import { removeTree } from '../../sandbox/remove-tree.js';
 import type { AdmittedIdentity } from '../identity/volume-identities.js';
+import type { CloneDirectory, MountedDisk } from '../network/mounted-disk.js';
+import { usableBytesOf } from '../network-disk.js';
 import { type Volume, type VolumeDisk, volumesDirectory } from '../volume.js';
 import type { VolumeLocks } from '../volume-locks.js';
 import type { CloneOptions, CloneSize } from './clone-volume.js';
@@ -30,6 +44,7 @@ interface VolumeClonesOptions {
   containersOf(volumes: readonly Volume[]): readonly { readonly id: string; readonly isSteady: boolean }[];
   cgroupOf(containerId: string): string | undefined;
   commandOf(volume: Volume): BackupCommand | undefined;
+  networkDiskOf?(volume: Volume): MountedDisk | undefined;
 }
 
 interface CloneRequest extends Pick<TransferRequest, 'runAs' | 'signal'> {
@@ -54,7 +69,14 @@ export interface Clone {
 interface Staging {
   /** The top-level role of the volumes. Clone limits apply to it, so that all roles of a team share them. */
   readonly owner: string;
-  readonly parts: { readonly directory: string; device?: number; bytes: number }[];
+  readonly parts: {
+    readonly directory: string;
+    device?: number;
+    bytes: number;
+    onVolume?: CloneDirectory | undefined;
+  }[];
+  /** Aborts if a network volume can no longer hold its clone. */
+  readonly cancel: AbortController;
   isCopied: boolean;
 }
 
@@ -95,10 +117,12 @@ export class VolumeClones {
 
   /** Takes a clone of the volumes, passes it to `use`, and deletes it when `use` settles. */
   async with(request: CloneRequest, use: (clone: Clone) => Promise<void>): Promise<void> {
-    const { maxPauseMs, runAs, signal, sources } = request;
+    const { maxPauseMs, runAs, sources } = request;
+    const cancel = new AbortController();
+    const signal = AbortSignal.any([request.signal, cancel.signal]);
     if (!(maxPauseMs >= 1 && maxPauseMs <= MAX_PAUSE_MS))
       throw new Error(`the maximum pause must be from 1ms to ${formatDuration(MAX_PAUSE_MS)}`);
-    const staging: Staging = { owner: sources[0]?.volume.role.split('/')[0] ?? '', parts: [], isCopied: false };
+    const staging: Staging = { owner: sources[0]?.volume.role.split('/')[0] ?? '', parts: [], cancel, isCopied: false };
     await whenClear(
       () => this.#whyNoSlot(staging),
       SLOT_TIMEOUT_MS,
@@ -117,25 +141,29 @@ export class VolumeClones {
       for (const [index, [volume, source]] of authorized.entries())
         parts.push(await this.#stage(staging, { ...source, volume }, commands[index] !== undefined, signal));
       const importSpace = await Promise.all(parts.map(({ directory }) => importSpaceAt(directory)));
-      const copied = await this.#copyAll(parts, commands, request);
+      const copied = await this.#copyAll(parts, commands, { ...request, signal });
       staging.isCopied = true;
       this.#options.logger.info({ volumes: volumes.map(({ id }) => id), pauseMs: copied.pauseMs }, 'cloned volumes');
       await use({
         ...copied,
         importSpace,
         export: (index, sink, stop) =>
-          runExport(assertPresent(parts[index], 'the clone must have this volume'), sink, stop).catch(
-            (error: unknown) => {
-              this.#options.logger.warn(
-                { volume: volumes[index]?.id, reason: getErrorMessage(error) },
-                'export of a clone failed',
-              );
-              throw error;
-            },
-          ),
+          runExport(
+            assertPresent(parts[index], 'the clone must have this volume'),
+            sink,
+            AbortSignal.any([stop, cancel.signal]),
+          ).catch((error: unknown) => {
+            this.#options.logger.warn(
+              { volume: volumes[index]?.id, reason: getErrorMessage(error) },
+              'export of a clone failed',
+            );
+            throw error;
+          }),
       });
     } finally {
-      for (const { directory } of staging.parts) await removeStaging(directory);
+      // A command's output is left on a network volume that does not respond.
+      for (const { directory, onVolume } of staging.parts)
+        await ((await onVolume?.remove()) === false ? removeTree(directory) : removeStaging(directory));
       this.#stagings.delete(staging);
     }
   }
@@ -204,11 +232,13 @@ export class VolumeClones {
     await mkdir(root, { recursive: true });
     const part: Staging['parts'][number] = { directory: await mkdtemp(`${root}/`), bytes: 0 };
     staging.parts.push(part);
-    part.device = (await stat(root)).dev;
+    part.onVolume = await this.#options.networkDiskOf?.(source.volume)?.createClone(staging.cancel);
+    const filesDir = part.onVolume?.path ?? part.directory;
+    part.device = (await stat(filesDir)).dev;
     const hasReflinks =
-      !hasCommand && part.device === (await stat(source.directory)).dev && (await supportsReflinks(part.directory));
+      !hasCommand && part.device === (await stat(source.directory)).dev && (await supportsReflinks(filesDir));
     const used = hasReflinks ? 0 : await measureDirectory(source.directory, TRANSFER_IDLE_TIMEOUT_MS, signal);
-    const { bavail, bsize } = await statfs(root);
+    const { bavail, blocks, bsize } = await statfs(filesDir);
     const bytesOf = (counts: (other: Staging) => boolean) =>
       [...this.#stagings]
         .filter(counts)
@@ -216,7 +246,13 @@ export class VolumeClones {
         .reduce((sum, { bytes, device }) => sum + (device === part.device ? bytes : 0), 0);
     const own = bytesOf(({ owner }) => owner === staging.owner);
     const capacity = bavail * bsize + bytesOf(({ isCopied }) => isCopied);
-    const available = Math.max(0, shareOf(capacity, bytesOf(() => true) - own) - own);
+    const available = part.onVolume
+      ? usableBytesOf({ total: blocks * bsize, free: bavail * bsize })
+      : Math.max(0, shareOf(capacity, bytesOf(() => true) - own) - own);
+    if (part.onVolume && used >= available)
+      throw new Error(
+        `a clone needs ${formatBytes(used)} on the volume, which can spare only ${formatBytes(available)}: raise its "size"`,
+      );
     if (used > available)
       throw new Error(
         `a copy needs ${formatBytes(used)}, but role ${staging.owner} may use only ${formatBytes(available)} more of the free space in ${root}. Free disk space${hasCommand ? '' : ', or use XFS or Btrfs, which need no copy'}`,
@@ -227,7 +263,8 @@ export class VolumeClones {
     // A pre-copy also holds files that are deleted before the pause, and a command's output the log of its duration.
     const maxBytes = Math.min(available, used * (GROWTH.factor + (needsPreCopy || hasCommand ? 1 : 0)) + GROWTH.bytes);
     const cloneDir = `${part.directory}/clone`;
-    await mkdir(cloneDir);
+    // The files next to `cloneDir` name this machine's cgroups and paths, so they stay on its disk.
+    await (part.onVolume ? symlink(filesDir, cloneDir) : mkdir(cloneDir));
     return { ...source, cloneDir, hasReflinks, maxBytes, needsPreCopy, usedBytes: used };
   }
 

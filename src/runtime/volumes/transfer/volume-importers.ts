@@ -11,8 +11,10 @@ import { type Volume, volumeKey } from '../volume.js';
 export class VolumeImporters {
   readonly #file: string;
 
-  constructor(workDir: string, volume: Volume) {
-    this.#file = `${workDir}/volumes/importers/${createHash('sha256').update(volumeKey(volume)).digest('hex')}`;
+  /** The record of a network volume is at its `mountRoot`, so that it moves with the volume. */
+  constructor(workDir: string, volume: Volume, mountRoot?: string) {
+    const name = createHash('sha256').update(volumeKey(volume)).digest('hex');
+    this.#file = mountRoot === undefined ? `${workDir}/volumes/importers/${name}` : `${mountRoot}/importers`;
   }
 
   async record(users: readonly string[]): Promise<void> {

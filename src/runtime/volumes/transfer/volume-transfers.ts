@@ -1,4 +1,5 @@
 /** Exports, imports and measures the persistent volumes of an agent. See DESIGN.md. */
+
 import { stat, statfs } from 'node:fs/promises';
 import { getErrorMessage } from '../../../base/error.js';
 import { type Rejection, reject } from '../../../base/rejection.js';
@@ -7,6 +8,7 @@ import { shareOf } from '../../../security/rules/shares.js';
 import { TRANSFER_IDLE_TIMEOUT_MS, type VolumeImportResult } from '../../../wire/volume-transfer.js';
 import { measureDirectory } from '../../disk/disk-meter.js';
 import { isUnknownUserError, type UserIds } from '../../users/users.js';
+import { usableBytesOf } from '../network-disk.js';
 import type { Volume } from '../volume.js';
 import { isOwnedBy } from '../volume-access.js';
 import type { VolumeDirectories } from '../volume-directories.js';
@@ -101,8 +103,10 @@ export class VolumeTransfers {
         throw new Error('the volume is not empty: use --replace to delete its files');
       const importers = this.#options.directories.importersOf(volume);
       const result = await staging.replace(async (directory) => {
-        const maxBytes = Math.max(sizeBytes, await importSpaceAt(directory));
-        const imported = await runImport({ directory, keepsSetuid, maxBytes, user }, source, signal);
+        const space = await this.#options.directories.networkDiskOf(volume)?.probe();
+        const maxBytes = space ? usableBytesOf(space) : Math.max(sizeBytes, await importSpaceAt(directory));
+        const occupiedBytes = space && Math.max(sizeBytes, space.total) - space.free;
+        const imported = await runImport({ directory, keepsSetuid, maxBytes, occupiedBytes, user }, source, signal);
         if (isUnclaimed) await importers.record(runAs ?? []);
         return imported;
       });
@@ -218,6 +222,7 @@ export class VolumeTransfers {
 
   async #requirePresent(volume: Volume): Promise<ImportStaging> {
     const { directories } = this.#options;
+    await directories.requireMounted(volume);
     if ((await directories.findMissing([volume])).length === 0) return directories.stagingOf(volume);
     throw new Error(`${directories.path(volume)} is missing, or its disk is not mounted`);
   }

@@ -1,8 +1,10 @@
 /** The state and checkpoint row of an offer operation, from its arrival until its result is acknowledged. */
+
 import { formatUuid } from '../../../../base/random.js';
 import type { TimerHandle } from '../../../../base/timers.js';
 import type * as checkpoint from '../../../../wire/gen/mesoctl-checkpoint.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
+import { withoutMountRequests } from '../../../../wire/network-volumes.js';
 import { UPDATE_RETRY_MIN_BACKOFF_MS } from '../limits.js';
 
 /** A read-only operation. Its status is OPERATION_PENDING or terminal. */
@@ -42,8 +44,14 @@ export function isPending({ status }: OperationView): boolean {
   return status.state === 'OPERATION_PENDING';
 }
 
+/** Omits mount requests, whose contexts may contain credentials. Their CREATE is never repeated after a restart. */
 export function toCheckpointOperation({ frameworkId, uuid, info, status }: OperationRecord): checkpoint.Operation {
-  return { ...optionalFrameworkIdField(frameworkId), uuid, info, status };
+  return {
+    ...optionalFrameworkIdField(frameworkId),
+    uuid,
+    info: withoutMountRequests({ info, latest_status: status, uuid: { value: uuid } }).info,
+    status,
+  };
 }
 
 export function fromCheckpointOperation(row: checkpoint.Operation): OperationRecord {

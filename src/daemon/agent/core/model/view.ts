@@ -1,6 +1,7 @@
 /** Read-only views of the agent core's state, valid between steps. */
 
 import type { Resources } from '../../../../offers/resources/resources.js';
+import type { MountRecord } from '../../../../runtime/volumes/network-disk.js';
 import type { ConfinedTeam } from '../../../../security/rules/team-policy.js';
 import type * as checkpoint from '../../../../wire/gen/mesoctl-checkpoint.js';
 import type * as link from '../../../../wire/gen/mesoctl-link.js';
@@ -23,6 +24,8 @@ export interface AgentView {
   readonly agentInfo: mesos.AgentInfo;
   /** The configured resources with dynamic reservations and volumes applied, plus revocable resources. */
   readonly total: Resources;
+  /** The network volumes that are or may be mounted, by `volumeKey`. */
+  readonly mounts: ReadonlyMap<string, MountRecord>;
   /** Operations that are pending or unacknowledged. */
   readonly operations: ReadonlyMap<string, OperationView>;
   readonly drain: ActiveDrain | undefined;

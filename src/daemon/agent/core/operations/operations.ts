@@ -15,6 +15,7 @@ import { Resources } from '../../../../offers/resources/resources.js';
 import { describeVolume, parsePersistentVolume, type Volume, volumeKey } from '../../../../runtime/volumes/volume.js';
 import type * as link from '../../../../wire/gen/mesoctl-link.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
+import { mountRequestsOf } from '../../../../wire/network-volumes.js';
 import { MAX_WAITING_OPERATIONS } from '../limits.js';
 import {
   createOperation,
@@ -27,6 +28,7 @@ import {
 } from '../model/operation.js';
 import type { CheckpointState } from '../protocol.js';
 import { type AgentStepContext, freshUuid } from '../step/context.js';
+import { beginMount, beginUnmount, planMounts, recoverMounts } from './mount-records.js';
 import { OperationUpdates } from './operation-updates.js';
 import { findVolumeUsers } from './volume-users.js';
 
@@ -38,6 +40,7 @@ type Waiting =
 interface Changing {
   readonly operation: OperationRecord;
   readonly result: Resources;
+  readonly destroyed: readonly Volume[];
 }
 
 type OperationResult = Pick<mesos.OperationStatus, 'state' | 'message' | 'converted_resources'>;
@@ -60,12 +63,13 @@ export class OfferOperationProcessor {
   }
 
   /** Restores the resources and resumes an interrupted operation. Must be called first. */
-  recover({ operations, resources }: CheckpointState): void {
+  recover({ mounts = [], operations, resources }: CheckpointState): void {
     const { options, state } = this.#context;
     const configured = Resources.of(options.agentInfo.resources ?? []);
     const total = applyCheckpointed(configured, Resources.of(resources));
     assert(!isRejection(total), 'the configured resources must contain the checkpointed reservations');
     state.total = total;
+    recoverMounts(this.#context, mounts);
     for (const row of operations) {
       const operation = fromCheckpointOperation(row);
       state.operations.set(operation.key, operation);
@@ -114,7 +118,7 @@ export class OfferOperationProcessor {
     const changing = this.#changing;
     assert(changing?.operation.key === operationKey(uuid), 'only one volume change may be in progress');
     this.#changing = undefined;
-    if (failure === undefined) this.#finish(changing.operation, changing.result);
+    if (failure === undefined) this.#finish(changing);
     else this.#end(changing.operation, { state: 'OPERATION_FAILED', message: failure });
     this.#proceed();
   }
@@ -162,13 +166,23 @@ export class OfferOperationProcessor {
       this.#end(operation, { state: 'OPERATION_FAILED', message: user });
       return;
     }
-    if (volumes.create.length + volumes.destroy.length === 0) {
-      this.#finish(operation, result);
+    const mounts = planMounts(this.#context, volumes.create, mountRequestsOf(operation.info));
+    if (isRejection(mounts)) {
+      this.#end(operation, { state: 'OPERATION_FAILED', message: mounts.message });
       return;
     }
-    this.#changing = { operation, result };
+    // A mount is reported before the result. Either all new volumes have one, and the operation finishes now, or none has.
+    for (const planned of mounts) beginMount(this.#context, planned);
+    const isLocal = (volume: Volume) => !state.mounts.has(volumeKey(volume));
+    const local = { create: volumes.create.filter(isLocal), destroy: volumes.destroy.filter(isLocal) };
+    const changing = { operation, result, destroyed: volumes.destroy };
+    if (local.create.length + local.destroy.length === 0) {
+      this.#finish(changing);
+      return;
+    }
+    this.#changing = changing;
     out.persist({ kind: 'put-operation', operation: toCheckpointOperation(operation) }, 'machine');
-    out.emit({ type: 'afterPersist', kind: 'change-volumes', uuid: operation.uuid, ...volumes });
+    out.emit({ type: 'afterPersist', kind: 'change-volumes', uuid: operation.uuid, ...local });
   }
 
   /** Returns an error message if a task or executor uses a volume that would be destroyed. */
@@ -179,8 +193,9 @@ export class OfferOperationProcessor {
     return volume && `the ${describeVolume(volume)} is in use by ${users.get(volumeKey(volume))}`;
   }
 
-  #finish(operation: OperationRecord, result: Resources): void {
+  #finish({ destroyed, operation, result }: Changing): void {
     const { out, state } = this.#context;
+    for (const volume of destroyed) beginUnmount(this.#context, volume);
     const converted = result.subtract(state.total).toWire();
     state.total = result;
     out.persist({ kind: 'put-resources', resources: filterCheckpointedResources(result).toWire() }, 'machine');

@@ -15,10 +15,10 @@ import { flushExecutorExits } from '../executors/send.js';
 import { cancelDrainIfUnconfirmed, onRegisteredWhileDraining } from '../lifecycle/drain.js';
 import { buildUpdateAgentMessage } from '../lifecycle/resource-pressure.js';
 import { REGISTRATION_BACKOFF_MAX_MS } from '../limits.js';
+import { flushVolumeReport } from '../operations/volume-reports.js';
 import { checkpointAgentRecord, sendWhenDurable } from '../step/context.js';
 import type { TaskContext } from '../tasks/context.js';
 import { buildRegistrationMessages } from './describe-agent.js';
-import { flushVolumeReport } from './volume-reports.js';
 
 interface Link {
   readonly welcome: link.Welcome;

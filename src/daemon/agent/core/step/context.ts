@@ -1,13 +1,16 @@
 /** The state and context shared by the modules of the agent core. Only the core changes it, and only within a step. */
+
 import type { Instant } from '../../../../base/clock.js';
 import { formatUuid, randomUuidBytes } from '../../../../base/random.js';
 import type { Timers } from '../../../../base/timers.js';
 import type { Resources } from '../../../../offers/resources/resources.js';
+import type { MountRecord } from '../../../../runtime/volumes/network-disk.js';
 import type * as link from '../../../../wire/gen/mesoctl-link.js';
 import type { LimitReading } from '../../../../wire/gen/mesoctl-problems.js';
 import type { PrivatePort, PrivatePortRules } from '../../../../wire/gen/mesoctl-scopes.js';
 import type { Identities } from '../../../../wire/gen/mesoctl-volumes.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
+import type { CsiNode } from '../../../../wire/network-volumes.js';
 import type { ContainerRun } from '../model/container-run.js';
 import type { ExecutorRun } from '../model/executor-run.js';
 import type { FrameworkRecord } from '../model/framework.js';
@@ -68,6 +71,9 @@ export interface AgentState {
   /** The identities that are on disk. Undefined until the shell has read them. */
   volumeIdentities?: Identities;
   hasUnreportedVolumes?: boolean;
+  /** The network volumes that are or may be mounted, by `volumeKey`. */
+  readonly mounts: Map<string, MountRecord>;
+  csiNodes?: readonly CsiNode[];
   limitReadings?: readonly LimitReading[];
   /** Whether the master that last registered this agent has --no-root-submissions set. */
   forbidsRoot?: boolean | undefined;
