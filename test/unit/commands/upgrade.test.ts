@@ -195,6 +195,7 @@ describe('the downgrade check', () => {
     ['agents', cluster([OLD], [group(undefined, 2)]), OLD, undefined, false],
     ['agents', cluster([NEW], [group(OLD, 2)], { awaited: 1 }), OLD, undefined, false],
     ['agents', cluster([NEW], [group(PREVIEW, 2), group(NEW, 1)], { unreachable: 1 }), PREVIEW, true, true],
+    ['agents', cluster([NEW], [group(PREVIOUS, 2), group(NEW, 1)]), PREVIOUS, true, false],
     ['agents', cluster([LATER], [group(NEW, 2), group(LATER, 1)]), NEW, undefined, false],
   ])('reports whether %s can be downgraded (case %#)', (kind, seen, to, isPossible, isPermanent) => {
     expect(check(seen).record).toMatchObject({
@@ -220,7 +221,7 @@ describe('the downgrade check', () => {
       `masters to ${BEFORE_LEASES}: yes, until the cluster state contains a new key or a changed run`,
       `masters to ${BEFORE_TEAMS}: yes, until the cluster state contains teams, single sign-on, pushed images, a Compose file, a project or a new key`,
       `masters to ${BEFORE_SECRETS}: no, stored versions of apps or jobs (/web) use routes, which ${BEFORE_SECRETS} does not support`,
-      `agents to ${PREVIOUS} or ${BEFORE_LEASES} or ${BEFORE_TEAMS} or ${BEFORE_SECRETS}: yes, the storage format is unchanged`,
+      `agents to ${PREVIOUS} or ${BEFORE_LEASES} or ${BEFORE_TEAMS} or ${BEFORE_SECRETS}: yes, except for agents that have ever had a volume with a class`,
       expect.stringMatching(/^agents to 0.1.0: no, /),
     ]);
   });

@@ -19,7 +19,13 @@ import {
   totalAgentCount,
   uniqueVersionsNewestFirst,
 } from './cluster-releases.js';
-import { EARLIER_RELEASES, featureLevelOfVersion, isDowngrade, storageFormatsForVersion } from './formats.js';
+import {
+  EARLIER_RELEASES,
+  featureLevelOfVersion,
+  isDowngrade,
+  storageFormatsForVersion,
+  supportsMountsCheckpoint,
+} from './formats.js';
 
 export interface DowngradeCheck {
   readonly to: string;
@@ -61,6 +67,7 @@ const UNREADABLE_CONTENTS: Readonly<Partial<Record<number, string>>> = {
   7: 'the key class, protect or members, or an app with a CSI volume',
 };
 const SAME_FORMAT = 'the storage format is unchanged';
+const EXCEPT_AFTER_MOUNTS = 'except for agents that have ever had a volume with a class';
 const TOO_NEW = 'this client is older than the cluster';
 
 /**
@@ -151,15 +158,18 @@ function checkAgentDowngrade(
   const writes = writtenBy(target);
   if (writes === undefined || agentVersions(cluster).some((version) => writtenBy(version) === undefined))
     return unknown(to, TOO_NEW);
-  if (writtenBy(own) === reads && writes <= reads)
-    return { to, isPossible: true, isPermanent: true, reason: SAME_FORMAT };
+  // Agents do not report their format, so the reason can only name the condition.
+  const isPermanent =
+    supportsMountsCheckpoint(to) || ![target, ...agentVersions(cluster)].some(supportsMountsCheckpoint);
+  const unchanged = { to, isPossible: true, isPermanent, reason: isPermanent ? SAME_FORMAT : EXCEPT_AFTER_MOUNTS };
+  if (writtenBy(own) === reads && writes <= reads) return unchanged;
   const { agents } = cluster;
   const isAllKnown =
     agents !== undefined &&
     agents.awaited + agents.unreachable === 0 &&
     agents.groups.every(({ version }) => version !== undefined);
   if (!isAllKnown) return unknown(to, 'upgraded agents cannot be downgraded, and some agent versions are unknown');
-  if (writes <= reads) return { to, isPossible: true, isPermanent: true, reason: SAME_FORMAT };
+  if (writes <= reads) return unchanged;
   return {
     to,
     isPossible: true,

@@ -8,7 +8,7 @@ import { featureLevelOf, supportedDefinitionFeatures } from '../../../services/s
 export interface StorageFormatVersions {
   /** Format of the master's registry. It is raised by the first write that the previous format cannot store. */
   readonly registry: number;
-  /** Format of the agent's checkpoint. It is raised when the agent starts. */
+  /** Format of the agent's checkpoint. It is raised when the agent starts. See also `supportsMountsCheckpoint`. */
   readonly checkpoint: number;
 }
 
@@ -39,6 +39,11 @@ export function isDowngrade(version: string, target: string): boolean {
 export function storageFormatsForVersion(version: string, own: string): StorageFormatVersions | undefined {
   const isKnown = compareVersions(numbersOf(version), numbersOf(own)) <= 0;
   return findEarlierRelease(version) ?? (isKnown ? CURRENT_STORAGE_FORMATS : undefined);
+}
+
+/** Returns whether `version` knows checkpoint format 4, to which only an agent's first volume with a class raises it. */
+export function supportsMountsCheckpoint(version: string): boolean {
+  return findEarlierRelease(version) === undefined;
 }
 
 /** Returns the feature level of a master version, or infinity if it supports every feature that a definition can use. */
