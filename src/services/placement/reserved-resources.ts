@@ -9,8 +9,12 @@ import { FRAMEWORK_LABEL, INSTANCE_LABEL, MEMBER_LABEL } from '../../wire/app-re
 import type * as mesos from '../../wire/gen/mesos.js';
 import { appIdFromInstanceId, uuidOf } from '../records/instance-id.js';
 import type { InstancePlacement } from '../records/instances.js';
+import type { NetworkVolume } from '../records/network-volumes.js';
 import { labelOf } from '../records/reservations.js';
+import type { TaskTemplate } from '../spec/app-spec.js';
+import { persistentVolumesOf } from '../spec/app-traits.js';
 import { parseMemberIndex } from '../spec/members.js';
+import { volumeClassOf } from '../spec/network-volumes.js';
 import { formatPersistenceId } from '../spec/rules/resident-rules.js';
 
 const STEPS = ['reserve', 'create', 'unreserve'] as const;
@@ -76,8 +80,18 @@ export function parseOperationId(
 }
 
 /** Returns the persistence id of an instance's own volume. */
-export function formatVolumeId(instanceId: string, containerPath: string): string {
+function formatVolumeId(instanceId: string, containerPath: string): string {
   return formatPersistenceId(appIdFromInstanceId(instanceId), containerPath, uuidOf(instanceId));
+}
+
+export type VolumeDeclaration = Pick<NetworkVolume, 'className' | 'id' | 'name' | 'size'>;
+
+/** Returns the volumes with a class that the definition gives an instance. */
+export function declareOwnVolumes(spec: TaskTemplate, instanceId: string): readonly VolumeDeclaration[] {
+  return persistentVolumesOf(spec).flatMap(({ containerPath: name, persistent: { size } }) => {
+    const className = volumeClassOf(spec, name);
+    return className === undefined ? [] : { className, id: formatVolumeId(instanceId, name), name, size };
+  });
 }
 
 /** Turns each of `disks` into the instance's volume with the same index. */

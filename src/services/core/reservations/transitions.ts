@@ -37,6 +37,7 @@ import { assert, assertPresent } from '../../../base/assert.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
 import type { DataVersion } from '../../../wire/volume-transfer.js';
 import { constraintValuesOf } from '../../placement/field-value.js';
+import { declareOwnVolumes, type VolumeDeclaration } from '../../placement/reserved-resources.js';
 import type { SchedulerAgent } from '../../placement/scheduler-agent.js';
 import { formatInstanceId, uuidOf } from '../../records/instance-id.js';
 import type { Instance, InstancePlacement } from '../../records/instances.js';
@@ -122,7 +123,8 @@ export function recordLaunch(
   place: InstancePlacement,
 ): void {
   const app = context.state.appEntry(appId)?.appOf(configId);
-  const { cpus, pod, role } = assertPresent(app, 'a placed instance must have a definition').spec;
+  const { spec } = assertPresent(app, 'a placed instance must have a definition');
+  const { cpus, pod, role } = spec;
   const known = context.state.reservations.get(id);
   if (known !== undefined)
     assertState(known, { presence: ['creating', 'created'], content: ['current', 'unrestored'] });
@@ -137,7 +139,8 @@ export function recordLaunch(
   ].filter((name) => !place.volumes?.some(({ containerPath }) => containerPath === name));
   const formerVolumes = former.length > 0 ? former : undefined;
   const isBlank = known === undefined && data !== undefined ? true : known?.isBlank;
-  put(context, { ...placed, data, formerVolumes, isBlank, unrestoredVolumes: undefined });
+  const networkVolumes = known ? known.networkVolumes : newNetworkVolumes(context, declareOwnVolumes(spec, id));
+  put(context, { ...placed, data, formerVolumes, isBlank, networkVolumes, unrestoredVolumes: undefined });
   if (known === undefined) context.volumes.scheduleReconciliation(context);
 }
 
@@ -146,9 +149,10 @@ export function recordCreateRequest(
   context: ServicesContext,
   reservation: Reservation,
   place: InstancePlacement,
+  declarations: readonly VolumeDeclaration[],
 ): void {
   assertState(reservation, { presence: ['creating'] });
-  put(context, { ...reservation, reason: undefined, place });
+  put(context, { ...reservation, reason: undefined, place, networkVolumes: newNetworkVolumes(context, declarations) });
 }
 
 /* ---------------------------------------------------------------- presence */
@@ -438,6 +442,18 @@ function putUnrestored(context: ServicesContext, reservation: Reservation, names
 
 /* ---------------------------------------------------------------- network volumes */
 
+/** Builds the records of volumes that the provider has yet to create. Returns undefined if there are none. */
+export function newNetworkVolumes({ options, state }: ServicesContext, declarations: readonly VolumeDeclaration[]) {
+  const { restoreCount } = state.restoreRecord.toVerifiedFields();
+  const volumes = declarations.flatMap((declaration): NetworkVolume | [] => {
+    const { fsType = '', parameters = {}, plugin } = state.storageClasses.get(declaration.className) ?? {};
+    if (plugin === undefined) return [];
+    const providerName = `mesoctl-${options.uuid()}`;
+    return { ...declaration, fsType, parameters, plugin, providerName, restoreCount, step: 'free' };
+  });
+  return volumes.length > 0 ? volumes : undefined;
+}
+
 /** Stores the volumes or the move, if they have changed. A shared volume has the size that its provider has granted. */
 export function recordNetworkState(
   context: ServicesContext,
@@ -463,7 +479,7 @@ export function recordNetworkVolume(context: ServicesContext, reservation: Reser
   recordNetworkState(context, reservation, { networkVolumes });
 }
 
-/** Removes a volume that its provider has deleted. */
+/** Removes a volume that its provider has deleted, or that is not this reservation's to delete. */
 export function forgetNetworkVolume(context: ServicesContext, reservation: Reservation, { id }: NetworkVolume): void {
   const networkVolumes = reservation.networkVolumes?.filter((one) => one.id !== id);
   recordNetworkState(context, reservation, { networkVolumes });

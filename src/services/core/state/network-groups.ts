@@ -39,6 +39,14 @@ export function specsOn(state: ServicesState, reservation: Reservation): readonl
   return appEntry === undefined ? [] : runnableSpecsOf(appEntry, reservation.instanceId);
 }
 
+/** Returns the definition that the reservation must suit: the app's, or its instance's while an update is halted. */
+export function targetSpecOf(state: ServicesState, reservation: Reservation): AppSpec | undefined {
+  const appEntry = reservationUseOf(reservation) === 'kept' ? undefined : state.appEntry(reservation.appId);
+  const { configId } = appEntry?.instances.get(reservation.instanceId) ?? {};
+  const isHalted = appEntry?.rollout?.state === 'paused' || appEntry?.rollout?.state === 'blocked';
+  return ((isHalted && configId !== undefined ? appEntry.appOf(configId) : undefined) ?? appEntry?.app)?.spec;
+}
+
 /** Returns the declared set of which the reservation is the current copy of a volume. */
 export function declaredSetOf({ projects }: ServicesState, reservation: Reservation): VolumeSet | undefined {
   const volume = hasCurrentData(reservation) ? sharedVolumeIn(reservation) : undefined;

@@ -19,6 +19,7 @@ import {
   outlivesApp,
   type Reservation,
   type ReservationStatus,
+  type ReservedVolume,
   type ResizeStatus,
   type SharedVolumeStatus,
 } from '../../records/reservations.js';
@@ -429,7 +430,7 @@ export class ServicesState implements ServicesView {
       unrestoredVolumes: reservation.unrestoredVolumes?.filter((name) => this.#mayMount(reservation, name)),
       obstacle: agentBlockingReason(agent, this.unixMs),
       full: agent?.full,
-      volumes: entry && listVolumesOf(entry),
+      volumes: entry && withNetworkVolumes(listVolumesOf(entry), reservation),
       resize: this.resizes.get(reservation.instanceId),
       restoreHold: this.restoreRecord.holds.get(reservation.instanceId),
       isMissing: hasVanished || this.isMissing(reservation) || undefined,
@@ -552,6 +553,21 @@ export class ServicesState implements ServicesView {
     if (count === 0) this.#roles.delete(role);
     else this.#roles.set(role, count);
   }
+}
+
+/** The agent lists a network volume only while it is mounted, and with the size of its placeholder. */
+function withNetworkVolumes(
+  listed: readonly ReservedVolume[],
+  { networkVolumes }: Reservation,
+): readonly ReservedVolume[] {
+  if (networkVolumes === undefined) return listed;
+  const network = networkVolumes.map(({ id, name, provider, size }) => ({
+    ...listed.find((one) => one.id === id),
+    id,
+    containerPath: name,
+    size: Math.min(size, provider?.size ?? size),
+  }));
+  return [...listed.filter(({ id }) => !network.some((one) => one.id === id)), ...network];
 }
 
 interface FoundCopy

@@ -31,6 +31,8 @@ interface Search {
   readonly cause: MoveCause;
   readonly group: Group;
   readonly sinceMs: number;
+  /** The destinations, if they have the resources. */
+  readonly agentIds: ReadonlySet<string>;
   /** What the last offer lacked. */
   shortage?: string | undefined;
 }
@@ -86,24 +88,29 @@ export class MovePlanner {
     const suitable = index.agents.filter((agent) => isDestination(context, index, { cause, group }, agent));
     const [first] = suitable;
     if (first === undefined) return { cause, kind: 'no-agent', topology };
-    if (!suitable.some((agent) => index.hasRoomFor(volumesOf(group), agent)))
+    const usable = suitable.filter((agent) => index.hasRoomFor(volumesOf(group), agent));
+    if (usable.length === 0)
       return { cause, kind: 'no-room', topology, shortage: `${first.host} is at its limit of volumes` };
     const { shortage, sinceMs = monotonicMs } = this.#previous.get(id) ?? {};
     if (!this.#previous.has(id)) context.after(PATIENCE_MS, () => context.volumes.invalidateDemand());
-    this.#searches.set(id, { cause, group, sinceMs, shortage });
-    return monotonicMs < sinceMs + PATIENCE_MS ? undefined : { cause, kind: 'no-room', topology, shortage };
+    const isPatient = monotonicMs < sinceMs + PATIENCE_MS;
+    const peers = group.flatMap(({ appId }) => context.state.reservations.of(appId));
+    const taken = new Set(peers.map(targetAgentIdOf));
+    const preferred = isPatient ? usable.filter((agent) => !taken.has(agent.id)) : [];
+    const agentIds = new Set((preferred.length > 0 ? preferred : usable).map((agent) => agent.id));
+    this.#searches.set(id, { cause, group, sinceMs, agentIds, shortage });
+    return isPatient ? undefined : { cause, kind: 'no-room', topology, shortage };
   }
 
   /** Returns the searches for offers, each with a key that changes when its declined offers may have become usable. */
-  listSearches(context: ServicesContext, index: StorageIndex): readonly (VolumeSearch & { readonly key: string })[] {
-    const { state } = context;
+  listSearches(state: ServicesState): readonly (VolumeSearch & { readonly key: string })[] {
     return Array.from(this.#searches, ([id, search]) => {
       const { cause, group } = search;
       const { appId = '', role = '' } = group[0] ?? {};
       const { scalars } = sumShortfalls(group.map((member) => shortfallOn(state, member, '', cause)));
       const priority = Math.min(...group.flatMap((member) => specsOn(state, member).slice(0, 1)).map(priorityOf));
       const room = { id: appId, key: `move ${id}`, priority, amounts: buildTaskSize((name) => scalars.get(name) ?? 0) };
-      const ids = listDestinations(context, index, search).map((agent) => agent.id);
+      const ids = [...search.agentIds];
       return { role, room, key: [id, ...ids].join(), listAgentIds: () => ids };
     });
   }
@@ -115,14 +122,16 @@ export class MovePlanner {
     for (const [id, search] of this.#searches) {
       const first = state.reservations.get(id);
       if (agent === undefined || first === undefined || first.role !== offer.allocation_info?.role) continue;
+      if (!search.agentIds.has(agent.id)) continue;
       const { cause } = search;
       const group = groupOf(state, first);
-      if (!listDestinations(context, index, { ...search, group }, [agent]).includes(agent)) continue;
+      if (!isDestination(context, index, { cause, group }, agent) || !index.hasRoomFor(volumesOf(group), agent))
+        continue;
       const needed = sumShortfalls(group.map((member) => shortfallOn(state, member, agent.id, cause)));
       const taken = takeShortfall(offer, needed, { instanceId: id, random: options.random });
       if ('missing' in taken) {
+        if (search.shortage === undefined) context.volumes.storage.invalidate();
         search.shortage = `${agent.host} lacks ${formatShortage(taken.missing)}`;
-        context.volumes.storage.invalidate();
         continue;
       }
       this.#searches.delete(id);
@@ -132,26 +141,6 @@ export class MovePlanner {
     }
     return [];
   }
-}
-
-/** Returns the destinations among `agents`. At first, those without another instance of the same app are preferred. */
-function listDestinations(
-  context: ServicesContext,
-  index: StorageIndex,
-  search: Search,
-  agents: readonly SchedulerAgent[] = index.agents,
-): readonly SchedulerAgent[] {
-  const { group, sinceMs } = search;
-  const isUsable = (agent: SchedulerAgent) =>
-    isDestination(context, index, search, agent) && index.hasRoomFor(volumesOf(group), agent);
-  const usable = agents.filter(isUsable);
-  if (usable.length === 0 || context.now.monotonicMs >= sinceMs + PATIENCE_MS) return usable;
-  const peers = group
-    .flatMap(({ appId }) => context.state.reservations.of(appId))
-    .filter((one) => !group.includes(one));
-  const taken = new Set(peers.map(targetAgentIdOf));
-  const isFree = ({ id }: SchedulerAgent) => !taken.has(id);
-  return index.agents.some((agent) => isFree(agent) && isUsable(agent)) ? usable.filter(isFree) : usable;
 }
 
 /** Returns the move as it should be stored now, or undefined if its destination has turned out to be unusable. */

@@ -8,7 +8,7 @@ import type { MoveCause, NetworkVolume } from '../../records/network-volumes.js'
 import type { Reservation } from '../../records/reservations.js';
 import { findMissingMember, isKnownReady, isStoppable } from '../decisions/missing-member.js';
 import { minReadyInstances } from '../decisions/phases.js';
-import { declaredSetOf, specsOn } from '../state/network-groups.js';
+import { declaredSetOf, targetSpecOf } from '../state/network-groups.js';
 import { agentBlockingReason } from '../state/reservation-index.js';
 import type { ServicesState } from '../state/services-state.js';
 import { findVolumesOfRuns } from '../state/volume-users.js';
@@ -56,7 +56,7 @@ function causeOf(context: ServicesContext, index: StorageIndex, group: Group, me
 }
 
 function suitsApp(state: ServicesState, member: Reservation, agent: SchedulerAgent): boolean {
-  const [spec] = specsOn(state, member);
+  const spec = targetSpecOf(state, member);
   return spec === undefined || agentSuitsProfile(resourceProfileOf(spec), agent, agent, state.region);
 }
 
@@ -70,7 +70,7 @@ export function isDestination(
   const movers = group.filter(({ place }) => place.agentId !== agent.id);
   if (movers.length === 0 || agentBlockingReason(agent, now.unixMs) !== undefined) return false;
   return movers.every((member) => {
-    const [spec] = specsOn(state, member);
+    const spec = targetSpecOf(state, member);
     const set = declaredSetOf(state, member);
     const mayMount = (volume: NetworkVolume) =>
       index.nodeFor(volume, agent) !== undefined &&

@@ -6,6 +6,7 @@ import type { SchedulerAgent } from '../../placement/scheduler-agent.js';
 import type { NetworkVolume } from '../../records/network-volumes.js';
 import type { Reservation } from '../../records/reservations.js';
 import { findNode } from '../state/network-groups.js';
+import type { InventoryEntry } from '../state/reservation-inventory.js';
 import type { ServicesState } from '../state/services-state.js';
 
 export interface ReportedMount {
@@ -18,6 +19,8 @@ export class StorageIndex {
   readonly agents: SchedulerAgent[] = [];
   /** By role and persistence id. */
   readonly #mounts = new Map<string, ReportedMount[]>();
+  /** The inventory of the connected agents, by role and instance id. */
+  readonly #entries = new Map<string, InventoryEntry[]>();
   /** The number of agents that report a node, by plugin and node ID. */
   readonly #nodeCounts = new Map<string, number>();
   /** The persistence ids of the volumes that are attached to an agent or are moving there, by plugin and agent id. */
@@ -25,7 +28,10 @@ export class StorageIndex {
 
   constructor(state: ServicesState, reservations: readonly Reservation[]) {
     for (const agent of state.agents.values()) {
-      if (agent.storage === undefined || agent.isAway === true) continue;
+      if (agent.isAway === true) continue;
+      for (const entry of state.inventory.onAgent(agent.id))
+        getOrInsert(this.#entries, keyOf(entry.role, entry.instanceId), () => []).push(entry);
+      if (agent.storage === undefined) continue;
       this.agents.push(agent);
       for (const mount of agent.storage.mounts)
         getOrInsert(this.#mounts, keyOf(mount.role, mount.id), () => []).push({ agent, mount });
@@ -37,6 +43,10 @@ export class StorageIndex {
         if (volume.step !== 'free') this.assign(volume, place.agentId);
         if (move !== undefined) this.assign(volume, move.agentId);
       }
+  }
+
+  entriesOf({ instanceId, role }: Reservation): readonly InventoryEntry[] {
+    return this.#entries.get(keyOf(role, instanceId)) ?? [];
   }
 
   mountsOf({ role }: Reservation, { id }: NetworkVolume): readonly ReportedMount[] {

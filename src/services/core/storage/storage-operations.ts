@@ -14,18 +14,18 @@ import {
   reservedResourcesByInstance,
 } from '../../placement/reserved-resources.js';
 import { takeShortfall } from '../../placement/resize-operations.js';
-import { appIdFromInstanceId } from '../../records/instance-id.js';
 import type { NetworkVolume } from '../../records/network-volumes.js';
 import { type Reservation, sharedVolumeIn, targetAgentIdOf } from '../../records/reservations.js';
 import { isVolumeMounted } from '../reservations/reservation-users.js';
 import { recordNetworkState } from '../reservations/transitions.js';
-import { specsOn } from '../state/network-groups.js';
+import { targetSpecOf } from '../state/network-groups.js';
 import { type InventoryEntry, isInventoryConfirmed } from '../state/reservation-inventory.js';
 import { presenceOf } from '../state/reservation-states.js';
 import { countUnlistedVolumes } from '../state/resize-plan.js';
 import type { ServicesState } from '../state/services-state.js';
 import type { ServicesContext } from '../step/context.js';
 import type { OperationAttempts } from '../volumes/operation-attempts.js';
+import type { StorageIndex } from './storage-index.js';
 
 type Operations = readonly mesos.Offer_Operation[];
 
@@ -52,7 +52,7 @@ export function shortfallOn(
   // A task proves that the resources exist, although the inventory may not show them yet.
   if (entry === undefined && state.instance(reservation.instanceId)?.place?.agentId === agentId) return undefined;
   const unlistedVolumes = countUnlistedVolumes(reservation, entry?.contents ?? EMPTY);
-  const [current] = specsOn(state, reservation);
+  const current = targetSpecOf(state, reservation);
   const isUpdate = cause === 'room' || cause === 'constraints';
   const configId = isUpdate ? undefined : state.instance(reservation.instanceId)?.configId;
   const spec =
@@ -156,42 +156,39 @@ function toMountRequest(volume: NetworkVolume & { readonly nextEpoch: number }):
  * Unmounts the volumes that the holder must give up, and frees what the reservation has on any other agent than its holder
  * and its destination. The operator API also works on a drained agent. A late call loses no data, because it only unmounts.
  */
-export function freeResources(context: ServicesContext, attempts: OperationAttempts, reservation: Reservation): void {
-  const { state } = context;
+export function freeResources(
+  context: ServicesContext,
+  attempts: OperationAttempts,
+  index: StorageIndex,
+  reservation: Reservation,
+): void {
   const { instanceId, networkVolumes = [], place } = reservation;
-  const isOwn = ({ disk }: mesos.Resource) => networkVolumes.some(({ id }) => id === disk?.persistence?.id);
-  for (const agentId of state.inventory.agentIdsOf(appIdFromInstanceId(instanceId))) {
-    const { resources = [] } = entryOn(state, reservation, agentId) ?? {};
-    if (resources.length === 0 || !isInventoryConfirmed(state.agents.get(agentId))) continue;
+  for (const { agentId, resources } of index.entriesOf(reservation)) {
+    if (!isInventoryConfirmed(context.state.agents.get(agentId))) continue;
+    // Only the agent's report proves that a DESTROY unmounts a volume, instead of deleting it.
+    const mounted = networkVolumes.filter((volume) => index.mountOn(agentId, reservation, volume));
+    const mayFreeAll = resources.filter(isVolume).every((one) => mounted.some(({ id }) => id === persistenceIdOf(one)));
     const isDestination = agentId === targetAgentIdOf(reservation) && presenceOf(reservation) !== 'released';
-    const mayFreeAll = resources.filter(isVolume).every(isOwn);
-    const operations =
-      agentId === place.agentId
-        ? releaseOnHolder(context, reservation, resources, mayFreeAll)
-        : mayFreeAll && !isDestination
-          ? buildUnreserveOperations(resources)
-          : [];
-    const key = `free ${instanceId} ${agentId} ${JSON.stringify(operations)}`;
-    if (operations.length > 0 && attempts.claim(context, key, FIRST_RETRY_MS))
+    const isLeftover = agentId === place.agentId ? reservation.move?.isLeaving : !isDestination;
+    const isInUse = (id?: string) => agentId === place.agentId && isUsed(context, reservation, id);
+    const unwanted = mounted.filter(({ id, step }) => step !== 'mounting' && step !== 'held' && !isInUse(id));
+    const volumes = resources.filter((one) => unwanted.some(({ id }) => id === persistenceIdOf(one)));
+    let operations: Operations = volumes.length > 0 ? [{ type: 'DESTROY', destroy: { volumes } }] : [];
+    if (isLeftover && mayFreeAll && !isInUse()) operations = buildUnreserveOperations(resources);
+    if (operations.length === 0) continue;
+    context.volumes.scheduleReconciliation(context);
+    if (attempts.claim(context, `free ${instanceId} ${agentId} ${JSON.stringify(operations)}`, FIRST_RETRY_MS))
       context.outbox.push({ type: 'afterPersist', kind: 'free-resources', agentId, operations });
-    if (operations.length > 0) context.volumes.scheduleReconciliation(context);
   }
 }
 
-function releaseOnHolder(
-  context: ServicesContext,
-  reservation: Reservation,
-  resources: readonly mesos.Resource[],
-  mayFreeAll: boolean,
-): Operations {
-  const { instanceId, move, networkVolumes = [], place } = reservation;
-  const hasTask = (context.state.instance(instanceId)?.phase ?? 'waiting') !== 'waiting';
-  const isShareUsed = () => isVolumeMounted(context, reservation);
-  if (move?.isLeaving && mayFreeAll) return hasTask || isShareUsed() ? [] : buildUnreserveOperations(resources);
-  const unwanted = networkVolumes.filter(
-    ({ id, step }) =>
-      step !== 'mounting' && step !== 'held' && !(hasTask && place.volumes?.some((one) => one.id === id)),
-  );
-  const volumes = resources.filter(({ disk }) => unwanted.some(({ id }) => id === disk?.persistence?.id));
-  return volumes.length === 0 || isShareUsed() ? [] : [{ type: 'DESTROY', destroy: { volumes } }];
+/** Whether a task uses the reservation, or its volume with this persistence id. */
+function isUsed(context: ServicesContext, reservation: Reservation, id: string | undefined): boolean {
+  const hasTask = (context.state.instance(reservation.instanceId)?.phase ?? 'waiting') !== 'waiting';
+  const isPlaced = id === undefined || reservation.place.volumes?.some((one) => one.id === id) === true;
+  return (hasTask && isPlaced) || isVolumeMounted(context, reservation);
+}
+
+function persistenceIdOf({ disk }: mesos.Resource): string | undefined {
+  return disk?.persistence?.id;
 }

@@ -11,10 +11,16 @@ import { recordInstanceEvent } from '../events/record-events.js';
 import { drainMsOf, stopInstance } from '../instances/instances.js';
 import type { ServicesEvent } from '../protocol/protocol.js';
 import { requestNewOffers } from '../reservations/reservation-users.js';
-import { recordAdoption, recordNetworkState, recordNetworkVolume } from '../reservations/transitions.js';
+import {
+  forgetNetworkVolume,
+  recordAdoption,
+  recordNetworkState,
+  recordNetworkVolume,
+} from '../reservations/transitions.js';
 import { findLocalData, groupOf } from '../state/network-groups.js';
 import { agentBlockingReason } from '../state/reservation-index.js';
 import { isReservationRetained, presenceOf } from '../state/reservation-states.js';
+import { findVolumesOfRuns } from '../state/volume-users.js';
 import type { ServicesContext, StorageHandler, VolumeSearch } from '../step/context.js';
 import { OperationAttempts } from '../volumes/operation-attempts.js';
 import { ACCEPT_TIMEOUT_MS } from '../volumes/volume-requests.js';
@@ -94,7 +100,7 @@ export class StorageReconciler implements StorageHandler {
     for (const id of new Set([...statuses.keys(), ...state.moveStatuses.keys()]))
       if (!isDeepEqual(statuses.get(id), state.moveStatuses.get(id))) announce(context, state.reservations.get(id));
     state.moveStatuses = statuses;
-    const ofMoves = this.#moves.listSearches(context, index);
+    const ofMoves = this.#moves.listSearches(state);
     const ofAgents = [...this.#needs].flatMap(([agentId, ids]) =>
       ids
         .flatMap((id) => state.reservations.get(id) ?? [])
@@ -129,8 +135,9 @@ export class StorageReconciler implements StorageHandler {
     if (stale !== undefined) recordNetworkVolume(context, stale[0], withoutFailure(stale[1], 'detach'));
     stopTasks(context, members());
     for (const one of members()) {
-      freeResources(context, this.#attempts, one);
-      if (volumesOf([one]).some(({ step }) => step === 'releasing')) this.#checkSoon(context);
+      freeResources(context, this.#attempts, index, one);
+      if (volumesOf([one]).some(({ step }) => step === 'releasing') && findVolumesOfRuns(context.jobs)(one))
+        this.#checkSoon(context);
       if (presenceOf(one) === 'released') dropUnusedMove(context, one);
       if (presenceOf(one) !== 'created') continue;
       const agentId = targetAgentIdOf(one);
@@ -149,10 +156,7 @@ export class StorageReconciler implements StorageHandler {
     for (const before of reservations.get(instanceId)?.networkVolumes ?? []) {
       const reservation = reservations.get(instanceId);
       if (reservation === undefined || this.#calls.isCalling(before)) continue;
-      if (before.step === 'free' && before.successor !== undefined) {
-        recordAdoption(context, reservation, before);
-        continue;
-      }
+      if (before.step === 'free' && settleAdoption(context, reservation, before)) continue;
       const after = advanceVolume(context, index, reservation, before, this.#calls.isDue(context, before));
       if (after.step !== before.step) this.#calls.stepChanged(context, before, after);
       recordNetworkVolume(context, reservation, after);
@@ -182,6 +186,18 @@ export class StorageReconciler implements StorageHandler {
     }
     return [];
   }
+}
+
+/** Completes the adoption of a detached volume, or undoes one that no mount has confirmed. Returns false if there is neither. */
+function settleAdoption(context: ServicesContext, reservation: Reservation, volume: NetworkVolume): boolean {
+  const isDeleted = presenceOf(reservation) === 'released' || volume.isReleased;
+  if (isDeleted && volume.isAdopted) {
+    // The ID may have been mistyped, and name someone else's disk.
+    context.outbox.log('warn', 'leaving an adopted volume at its provider', { provider_id: volume.provider?.id });
+    forgetNetworkVolume(context, reservation, volume);
+  } else if (!isDeleted && volume.successor !== undefined) recordAdoption(context, reservation, volume);
+  else return false;
+  return true;
 }
 
 function announce(context: ServicesContext, reservation: Reservation | undefined): void {

@@ -1,11 +1,11 @@
 /** Handles the requests with which an operator vouches for a network volume: `agent gone --powered-off` and `volume adopt`. */
 
 import { adviseToStop } from '../../api/messages/reservation-messages.js';
-import { mayBeMounted } from '../../records/network-volumes.js';
+import { mayBeMounted, type NetworkVolume } from '../../records/network-volumes.js';
 import type { AppChangeResult, ServicesChange } from '../protocol/protocol.js';
 import { isVolumeMounted } from '../reservations/reservation-users.js';
-import { recordNetworkState, recordNetworkVolume } from '../reservations/transitions.js';
-import { presenceOf } from '../state/reservation-states.js';
+import { forgetNetworkVolume, recordNetworkState, recordNetworkVolume } from '../reservations/transitions.js';
+import { isReservationLost, presenceOf } from '../state/reservation-states.js';
 import type { ServicesContext } from '../step/context.js';
 import { toDetaching } from './volume-steps.js';
 
@@ -37,15 +37,18 @@ export function adoptVolume(context: ServicesContext, request: Request<'adopt-vo
   const operation = `cannot adopt ${id} for ${appId.slice(1)}`;
   if (state.instance(instanceId) !== undefined || isVolumeMounted(context, reservation))
     return refuse(`${operation}: a task may be using its volume. ${adviseToStop(reservation)}`);
-  const owner = [...state.reservations.all()].find(({ networkVolumes }) =>
-    networkVolumes?.some(
-      (one) => one !== volume && one.plugin === volume.plugin && [one.provider?.id, one.successor?.id].includes(id),
-    ),
-  );
-  if (owner !== undefined)
-    return refuse(`${operation}: it belongs to ${owner.appId.slice(1)}. See: mesoctl volume list`);
-  // Adopting the volume's own ID accepts its identity file, and keeps what the plugin has said about it.
-  const known = volume.provider?.id === id ? volume.provider : { id, size: volume.size };
+  const isTaken = (one: NetworkVolume) =>
+    one !== volume && one.plugin === volume.plugin && [one.provider?.id, one.successor?.id].includes(id);
+  const owner = [...state.reservations.all()].find(({ networkVolumes }) => networkVolumes?.some(isTaken));
+  const taken = owner?.networkVolumes?.find(isTaken);
+  if (owner !== undefined && taken !== undefined) {
+    // A volume cannot move with a reservation whose local data is lost, so this is its only way to another agent.
+    if (!isReservationLost(owner) || taken.step !== 'free')
+      return refuse(`${operation}: it belongs to ${owner.appId.slice(1)}. See: mesoctl volume list`);
+    forgetNetworkVolume(context, owner, taken);
+  }
+  // Adopting the volume's own ID accepts its identity file.
+  const known = [volume.provider, taken?.provider].find((one) => one?.id === id) ?? { id, size: volume.size };
   const successor = { ...known, context: request.context ?? known.context };
   recordNetworkVolume(context, reservation, { ...volume, successor });
   return { type: 'done' };

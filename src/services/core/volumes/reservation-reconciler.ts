@@ -20,6 +20,7 @@ import {
   reservedResourcesByInstance,
 } from '../../placement/reserved-resources.js';
 import type { SchedulerAgent } from '../../placement/scheduler-agent.js';
+import { mayBeMounted, type NetworkVolume } from '../../records/network-volumes.js';
 import { outlivesApp, type Reservation } from '../../records/reservations.js';
 import { isDeepEqual } from '../../spec/configuration.js';
 import type { RunSpec } from '../../spec/job-spec.js';
@@ -31,7 +32,7 @@ import { isVolumeMounted, requestNewOffers } from '../reservations/reservation-u
 import { deleteReservationRecord, recover, updateDetails } from '../reservations/transitions.js';
 import { AGENT_RETURN_MS, reviewRestoredReservations } from '../restore/restored-reservations.js';
 import { findBackupObstacle } from '../state/backup-jobs.js';
-import { isMovable } from '../state/network-groups.js';
+import { findNode, isMovable } from '../state/network-groups.js';
 import { isInventoryConfirmed } from '../state/reservation-inventory.js';
 import {
   holdsData,
@@ -224,7 +225,10 @@ export class ReservationReconciler implements ReservationHandler {
     this.storage.invalidate();
     const hasNewNodes = ({ id, storage }: SchedulerAgent) =>
       storage !== undefined && !isDeepEqual(storage.nodes, state.agents.get(id)?.storage?.nodes);
-    if (state.storageClasses.size > 0 && changed.some(hasNewNodes)) context.offerManager.reconsiderOffers();
+    if (state.storageClasses.size > 0 && changed.some(hasNewNodes)) {
+      context.offerManager.reconsiderOffers();
+      this.invalidateDemand();
+    }
     const concernsProjects = () =>
       state.projects.size > 0 && (event.isWhole || gone.length > 0 || !changed.every((one) => isRoutine(context, one)));
     // Check the inventory both before and after the event, which may add or remove a volume.
@@ -398,10 +402,13 @@ function isOutOfReach({ state }: ServicesContext, { instanceId }: Reservation): 
  * resources on other agents, so `core/storage` follows its mounts instead.
  */
 function isCopy({ state }: ServicesContext, reservation: Reservation, offer: mesos.Offer): boolean {
-  const { move, place, role, wasOrphan } = reservation;
+  const { move, networkVolumes, place, role, wasOrphan } = reservation;
   if ((offer.allocation_info?.role ?? role) !== role) return true;
   if (offer.agent_id.value === place.agentId) return false;
-  if (move !== undefined || isMovable(state, reservation)) return true;
+  const agent = state.agents.get(offer.agent_id.value);
+  const isOnOtherMachine = (volume: NetworkVolume) =>
+    mayBeMounted(volume) && !volume.nodeIds?.includes(findNode(agent, volume.plugin)?.nodeId ?? '');
+  if (move !== undefined || networkVolumes?.some(isOnOtherMachine) || isMovable(state, reservation)) return true;
   const original = state.agents.get(place.agentId);
   return wasOrphan === true || (original !== undefined && original.isAway !== true);
 }

@@ -152,14 +152,17 @@ function instancesWithoutReservation({ reservations }: ServicesState, { instance
 
 /**
  * Returns the placements of the app's reservations. Constraints count them whether or not a task runs there, because
- * volumes cannot move.
+ * an instance returns to its volumes. One that is moving also counts at its destination.
  */
 export function reservationPlacementsOf(state: ServicesState, appEntry: AppEntry): readonly InstancePlacement[] {
   const fields = appEntry.app.spec.constraints.map(([field]) => field);
-  return retainedReservationsOf(state, appEntry).map(({ place }) => {
+  const withValues = (place: InstancePlacement) => {
     const agent = state.agents.get(place.agentId);
     return agent === undefined
       ? place
       : { ...place, values: { ...place.values, ...constraintValuesOf(agent, fields) } };
-  });
+  };
+  return retainedReservationsOf(state, appEntry)
+    .flatMap(({ move, place }) => (move ? [place, { ...place, agentId: move.agentId, host: move.host }] : place))
+    .map(withValues);
 }

@@ -53,7 +53,7 @@ function mayReplace(
   if (shortfallOf(spec, used) === undefined) return true;
   const entry = state.inventory.of(reservation);
   if (entry === undefined) return false;
-  const sizing = { ...used, contents: entry.contents };
+  const sizing = sizingOf(appEntry, reservation, entry.contents);
   if (instance.phase === 'waiting' && !fitsReservation(own, sizing)) return true;
   if (state.resizes.get(instance.id)?.obstacle !== undefined) return false;
   return volumes.resizer.isSettled(context, reservation) && shortfallOf(spec, sizing) === undefined;
@@ -83,7 +83,8 @@ function startableConfigIdOf(context: ServicesContext, appEntry: AppEntry, { id,
   const sizing = sizingOf(appEntry, reservation, entry.contents);
   const fits = (candidate: string): boolean => {
     const spec = appEntry.appOf(candidate)?.spec;
-    return spec !== undefined && fitsReservation(spec, sizing);
+    const isMounted = Object.keys(spec?.volumeClasses ?? {}).every((name) => entry.contents.volumes.has(name));
+    return spec !== undefined && isMounted && fitsReservation(spec, sizing);
   };
   if (fits(configId)) return configId;
   const isHeld = rollout?.state === 'blocked' || rollout?.state === 'paused';
@@ -91,6 +92,8 @@ function startableConfigIdOf(context: ServicesContext, appEntry: AppEntry, { id,
   if (configId !== app.lastConfigChangeAt) return isHeld ? (from ?? configId) : app.lastConfigChangeAt;
   const { failure, missing, obstacle } = state.resizes.get(id) ?? {};
   const isBlocked =
-    obstacle !== undefined || ((missing ?? failure) !== undefined && shortfallOf(app.spec, sizing) !== undefined);
+    obstacle !== undefined ||
+    reservation.networkVolumes?.some((one) => one.epoch === undefined && one.failure !== undefined) ||
+    ((missing ?? failure) !== undefined && shortfallOf(app.spec, sizing) !== undefined);
   return isBlocked && from !== undefined && rollout?.instancesBefore && fits(from) ? from : configId;
 }

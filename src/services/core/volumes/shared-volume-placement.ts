@@ -119,8 +119,10 @@ export function createSharedVolume(context: ServicesContext, offer: mesos.Offer,
   const volume = { container_path: name, mode: 'RW' } as const;
   const disk = takeDisk(offer, sharedDiskOf(state, appId.slice(1), size));
   const created = { ...disk, disk: { persistence, volume }, shared: {} };
-  const resources = [sharedClassOf(state, appId.slice(1)) === undefined ? created : disk];
-  recordCreateRequest(context, reservation, { ...place, volumes: placedVolumesOf([created]) });
+  const className = sharedClassOf(state, appId.slice(1));
+  const resources = [className === undefined ? created : disk];
+  const network = className === undefined ? [] : [{ className, id: persistence.id, name, size }];
+  recordCreateRequest(context, reservation, { ...place, volumes: placedVolumesOf([created]) }, network);
   context.volumes.scheduleReconciliation(context);
   return buildReserveOperations(resources, { frameworkId: framework.id ?? '', instanceId, principal, role }).operations;
 }

@@ -14,7 +14,7 @@ import { adviseToStop, formatShortage } from '../../api/messages/reservation-mes
 import { buildTaskSize, scalarNeedsOf } from '../../placement/capacity.js';
 import { constraintValuesOf } from '../../placement/field-value.js';
 import { assignReservedPorts, reservationContentsOf, shortfallOf } from '../../placement/reservation-sizing.js';
-import { buildReserveOperations, formatVolumeId, placedVolumesOf } from '../../placement/reserved-resources.js';
+import { buildReserveOperations, declareOwnVolumes, placedVolumesOf } from '../../placement/reserved-resources.js';
 import { takeShortfall } from '../../placement/resize-operations.js';
 import { agentSuitsProfile, resourceProfileOf } from '../../placement/resource-profile.js';
 import type { SchedulerAgent } from '../../placement/scheduler-agent.js';
@@ -219,10 +219,7 @@ export function reserveForImport(
   const { place, role } = reservation;
   if (offer.agent_id.value !== place.agentId || offer.allocation_info?.role !== role) return [];
   if (spec === undefined) return reservation.size === undefined ? [] : reserveSharedCopy(context, reservation, offer);
-  const network = Object.keys(spec.volumeClasses ?? {}).map((name) => ({
-    containerPath: name,
-    id: formatVolumeId(instanceId, name),
-  }));
+  const network = declareOwnVolumes(spec, instanceId);
   const empty = { contents: reservationContentsOf([]), lastPorts: [], specs: [], unlistedVolumes: network.length };
   const everything = shortfallOf(spec, empty);
   const taken = takeShortfall(offer, assertPresent(everything, 'every app needs resources'), {
@@ -237,8 +234,11 @@ export function reserveForImport(
   }
   const contents = reservationContentsOf(taken.resources);
   const ports = assignReservedPorts(spec, { contents, lastPorts: [] }).map((port) => port ?? null);
-  const volumes = [...(placedVolumesOf(taken.resources) ?? []), ...network];
-  recordCreateRequest(context, reservation, { ...place, ports, volumes });
+  const volumes = [
+    ...(placedVolumesOf(taken.resources) ?? []),
+    ...network.map(({ id, name }) => ({ containerPath: name, id })),
+  ];
+  recordCreateRequest(context, reservation, { ...place, ports, volumes }, network);
   context.volumes.invalidateDemand();
   return buildReserveOperations(taken.resources, {
     frameworkId: state.framework.id ?? '',
