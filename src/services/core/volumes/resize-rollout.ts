@@ -23,8 +23,13 @@ import { isFallbackUnsafe } from './safe-fallback.js';
 export function awaitsResize(context: ServicesContext, appEntry: AppEntry, instance: Instance): boolean {
   const reservation = context.state.reservations.get(instance.id);
   if (reservation === undefined || instance.configId === appEntry.app.lastConfigChangeAt) return false;
-  if (instance.phase !== 'waiting' && awaitsStorage(context, appEntry, reservation)) return true;
-  return !mayReplace(context, appEntry, instance, reservation);
+  const isHeld =
+    instance.phase === 'waiting' ? hasFailingNewVolume(reservation) : awaitsStorage(context, appEntry, reservation);
+  return isHeld || !mayReplace(context, appEntry, instance, reservation);
+}
+
+function hasFailingNewVolume({ networkVolumes = [] }: Reservation): boolean {
+  return networkVolumes.some(({ epoch, failure }) => epoch === undefined && failure !== undefined);
 }
 
 /** Whether the current definition needs a move, or a network volume that is new or larger. `core/storage` then goes first. */
@@ -93,7 +98,7 @@ function startableConfigIdOf(context: ServicesContext, appEntry: AppEntry, { id,
   const { failure, missing, obstacle } = state.resizes.get(id) ?? {};
   const isBlocked =
     obstacle !== undefined ||
-    reservation.networkVolumes?.some((one) => one.epoch === undefined && one.failure !== undefined) ||
+    hasFailingNewVolume(reservation) ||
     ((missing ?? failure) !== undefined && shortfallOf(app.spec, sizing) !== undefined);
   return isBlocked && from !== undefined && rollout?.instancesBefore && fits(from) ? from : configId;
 }
