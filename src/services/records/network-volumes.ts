@@ -107,7 +107,7 @@ export interface MoveObstacle {
   readonly kind: 'local-data' | 'mount-failures' | 'no-agent' | 'no-room';
   /** The volume's topology, such as "zone=fsn1", if it has one. */
   readonly topology?: string | undefined;
-  /** For `no-room`: an agent and what it lacks, as a clause such as "node-2 lacks 2 CPUs". */
+  /** What an agent lacks, such as "node-2 lacks 2 CPUs". It is a destination for `no-room`, and the holder for `no-agent`. */
   readonly shortage?: string | undefined;
   /** For `local-data`: a volume or host path that cannot move, such as "shop:uploads". */
   readonly localData?: string | undefined;

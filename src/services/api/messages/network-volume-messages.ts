@@ -125,7 +125,13 @@ export function explainMove(reservation: ReservationStatus): NetworkWait | undef
   }
   if (moveObstacle === undefined) return undefined;
   const commands = moveObstacle.kind === 'local-data' ? ['mesoctl volume list'] : ['mesoctl agent list'];
-  const cause = `${nameOf(reservation)} cannot leave ${place.host}: ${describeMoveObstacle(reservation, moveObstacle)}`;
+  const reason = describeMoveObstacle(reservation, moveObstacle);
+  if (moveObstacle.kind === 'no-agent' && moveObstacle.shortage !== undefined) {
+    const cause = `cannot attach ${nameOf(reservation)}: ${moveObstacle.shortage}, and ${reason}`;
+    const text = `Delete or move another volume of ${place.host}, add such an agent, or loosen the constraints.`;
+    return { code, cause, advice: { text, commands: ['mesoctl volume list'] } };
+  }
+  const cause = `${nameOf(reservation)} cannot leave ${place.host}: ${reason}`;
   return { code, cause, advice: { text: MOVE_REMEDIES[moveObstacle.kind], commands } };
 }
 

@@ -87,10 +87,13 @@ export class MovePlanner {
     const topology = [...new Set(places.map(formatTopology))].join(' or ') || undefined;
     const suitable = index.agents.filter((agent) => isDestination(context, index, { cause, group }, agent));
     const [first] = suitable;
-    if (first === undefined) return { cause, kind: 'no-agent', topology };
+    if (first === undefined) {
+      const holder = index.agents.find((agent) => agent.id === group[0]?.place.agentId);
+      const isFull = holder !== undefined && !index.hasRoomFor(volumesOf(group), holder);
+      return { cause, kind: 'no-agent', topology, ...(isFull && { shortage: describeLimit(holder) }) };
+    }
     const usable = suitable.filter((agent) => index.hasRoomFor(volumesOf(group), agent));
-    if (usable.length === 0)
-      return { cause, kind: 'no-room', topology, shortage: `${first.host} is at its limit of volumes` };
+    if (usable.length === 0) return { cause, kind: 'no-room', topology, shortage: describeLimit(first) };
     const { shortage, sinceMs = monotonicMs } = this.#previous.get(id) ?? {};
     if (!this.#previous.has(id)) context.after(PATIENCE_MS, () => context.volumes.invalidateDemand());
     const isPatient = monotonicMs < sinceMs + PATIENCE_MS;
@@ -180,6 +183,10 @@ function arrive(context: ServicesContext, { instanceId }: Reservation): void {
   if (volumesOf([member]).some(({ step }) => step !== 'free')) return;
   const { agentId: id, host } = member.move;
   recordArrival(context, member, state.agents.get(id) ?? { id, host, attributes: [], isDraining: false });
+}
+
+function describeLimit({ host }: SchedulerAgent): string {
+  return `${host} is at its limit of volumes`;
 }
 
 function formatTopology(place: Readonly<Record<string, string>>): string {

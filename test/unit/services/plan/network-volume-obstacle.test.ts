@@ -56,6 +56,7 @@ describe.each([
     [/^volume-unavailable cannot attach .* to a1: quota exceeded Fix/, { step: 'attaching', ...failed('attach') }, {}],
     [/^volume-unavailable .* in zone=b has the plugin csi.test/, {}, stuck('no-agent', { topology: 'zone=b' })],
     [/has room for it \(a2 lacks 2 cpus\)/, {}, stuck('no-room', { shortage: 'a2 lacks 2 cpus' })],
+    [/cannot attach .*: a1 is full, and no other .* Delete or move/, {}, stuck('no-agent', { shortage: 'a1 is full' })],
     [/together with shop:logs/, {}, stuck('local-data', { localData: 'shop:logs' })],
     [/three agents: quota/, { step: 'free', ...failed('mount') }, stuck('mount-failures')],
     [/a1, which is drained or deactivated .* drain it/, {}, { obstacle: 'draining' }],
