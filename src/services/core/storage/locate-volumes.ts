@@ -7,6 +7,7 @@
 
 import { mayBeMounted, type NetworkVolume, withFailure } from '../../records/network-volumes.js';
 import type { Reservation } from '../../records/reservations.js';
+import { removeInstance, requeueInstance } from '../instances/instances.js';
 import { recordArrival, recordNetworkVolume } from '../reservations/transitions.js';
 import { areAgentsReturning } from '../restore/restored-reservations.js';
 import { findNode, groupOf, listLocalVolumes } from '../state/network-groups.js';
@@ -39,7 +40,19 @@ export function locateVolume(
     }
   }
   follow(context, reservation, verified, newest);
+  if (!isVerified) for (const member of groupOf(context.state, reservation)) dropFormerTask(context, member);
   return false;
+}
+
+/** Ends the restored record of a task that had to stop before its volumes moved. Its agent may never return to report that. */
+function dropFormerTask(context: ServicesContext, { appId, instanceId }: Reservation): void {
+  const { state } = context;
+  const [appEntry, instance] = [state.appEntry(appId), state.instance(instanceId)];
+  if (appEntry === undefined || instance?.place === undefined) return;
+  if (instance.place.agentId === state.reservations.get(instanceId)?.place.agentId) return;
+  if (instance.phase === 'stopping' || instance.phase === 'replaced')
+    removeInstance(context, appEntry, instance, 'Killed');
+  else requeueInstance(context, appEntry, instance, undefined);
 }
 
 function compareMounts({ mount: a }: ReportedMount, { mount: b }: ReportedMount): number {
