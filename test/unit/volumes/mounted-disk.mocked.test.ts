@@ -67,6 +67,11 @@ test('an import that does not fit next to the old files names the size that it n
   expect(fs.readdirSync(disk.dataDir)).toEqual(['old']);
 });
 
+test('the usage of a volume is that of its file system', async () => {
+  vi.mocked(runCommand).mockResolvedValueOnce({ exitStatus: 0, stdout: '4096 100 40' } as never);
+  expect(await transfers.measure(volume, signal)).toBe(60 * 4096);
+});
+
 test('a clone is stored on the volume, and is deleted afterwards', async () => {
   vi.mocked(runClone).mockImplementation(async (parts) => parts.map(cloneVolume));
   const none = { containersOf: () => [], cgroupOf: () => undefined, commandOf: () => undefined };

@@ -19,7 +19,8 @@ const REMOVAL_TIMEOUT_MS = 30 * 60_000;
 const CLONE_POLL_MS = 1_000;
 
 /** Without its mount, the target is an empty local directory. This line keeps a script from writing there. */
-const REQUIRE_DATA = '[ -d data ] && [ ! -L data ] || { echo "the directory data is missing" >&2; exit 1; }';
+const REQUIRE_DATA =
+  '[ -d data ] && [ ! -L data ] || { echo "the directory data is missing or unreadable" >&2; exit 1; }';
 const WRITE_IDENTITY =
   'rm -f identity.new; printf "%s\\n" "$1" >identity.new; sync identity.new; mv identity.new identity; sync .';
 const READ_SPACE = 'stat -f -c "%S %b %a" .';

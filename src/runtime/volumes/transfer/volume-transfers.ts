@@ -121,6 +121,9 @@ export class VolumeTransfers {
     this.#measurements += 1;
     try {
       const { volumeDir } = await this.#requirePresent(volume);
+      // The probe has just read it. A walk could hang, and would miss the space that the file system itself takes.
+      const space = this.#options.directories.networkDiskOf(volume)?.space;
+      if (space !== undefined) return space.total - space.free;
       return await measureDirectory(volumeDir, TRANSFER_IDLE_TIMEOUT_MS, signal);
     } catch (error) {
       return reject('conflict', getErrorMessage(error));
