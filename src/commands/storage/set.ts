@@ -7,6 +7,7 @@ export default class StorageSet extends BaseCommand {
   static override summary = 'Create a storage class, or change some of its settings.';
   static override description = [
     'Omitted settings are unchanged, and existing volumes keep the settings that they were created with.',
+    'Automatic failover needs a storage test that has found fencing. Any other change discards the test and resets the failover.',
     "Put credentials into the plugin's secrets file, not into parameters.",
   ].join('\n');
   static override examples = [
@@ -16,7 +17,7 @@ export default class StorageSet extends BaseCommand {
   static override helpExtras = {
     next: 'mesoctl storage show CLASS',
     exits:
-      '2 invalid setting · 4 admin required · 5 no built-in scheduler · 6 the plugin is in use · 8 outcome unknown',
+      '2 invalid setting · 4 admin required · 5 no built-in scheduler · 6 the plugin is in use, or failover is untested · 8 outcome unknown',
   };
   static override changes = true as const;
   static override baseFlags = servicesFlags;
@@ -30,6 +31,10 @@ export default class StorageSet extends BaseCommand {
       multipleNonGreedy: true,
     }),
     fs: Flags.string({ summary: 'file system of new volumes (default: xfs)', helpValue: 'TYPE' }),
+    failover: Flags.option({
+      summary: 'whether volumes leave an unreachable agent without an operator (default: manual)',
+      options: ['manual', 'auto'] as const,
+    })(),
   };
 
   async run(): Promise<void> {

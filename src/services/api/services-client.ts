@@ -328,6 +328,16 @@ export class ServicesClient {
     await this.#request({ path: `/mesoctl/v1/volumes/adoptions/${encodeURIComponent(instanceId)}`, json }, signal);
   }
 
+  /** Has the scheduler take the scratch volume of `storage test` from its holder, or store the result of the test. */
+  async controlStorageTest(
+    json:
+      | { readonly action: 'detach'; readonly agentId: string }
+      | { readonly action: 'record'; readonly fences: boolean },
+    signal: AbortSignal,
+  ): Promise<void> {
+    await this.#request({ path: '/mesoctl/v1/storage-test', json }, signal);
+  }
+
   /** Declares that an agent's machine is switched off, which releases its network volumes. */
   async powerOff(agentId: string, signal: AbortSignal): Promise<void> {
     await this.#request({ path: `/mesoctl/v1/power-offs/${encodeURIComponent(agentId)}`, json: {} }, signal);

@@ -3,8 +3,11 @@ import { z } from 'zod';
 import { STORAGE_CLASS_NAME } from '../../wire/network-volumes.js';
 import { stringMap } from '../spec/schemas/schema.js';
 import { warnings } from './changes.js';
-import { count, listOf, pageOf, text } from './resources.js';
+import { count, listOf, pageOf, text, time } from './resources.js';
 
+const failover = z
+  .enum(['manual', 'auto'])
+  .describe('Whether the volumes of an unreachable agent move without an operator. `auto` needs a test that fences.');
 const megabytes = (description: string) => z.number().describe(`${description}, in MB.`);
 
 export const storageClassResource = z
@@ -16,6 +19,14 @@ export const storageClassResource = z
       .optional()
       .describe('What the plugin gets for each new volume. Only administrators see it.'),
     fs: text('The file system of new volumes.'),
+    failover,
+    test: z
+      .object({
+        time: time('When the test ended.'),
+        fences: z.boolean().describe('Whether the storage cut off a machine that was still writing.'),
+      })
+      .meta({ id: 'StorageTest', description: 'The last test of the current plugin, parameters and file system.' })
+      .optional(),
     volumes: count('The number of its volumes in the roles that the caller may see.'),
     size_mb: megabytes('The total size of those volumes'),
     teams: listOf(
@@ -47,6 +58,7 @@ export const storageClassRequest = z.strictObject({
     .regex(/^[a-z][a-z0-9]{0,15}$/, 'must be the name of a file system, such as xfs or ext4')
     .optional()
     .describe('The file system of new volumes. A new class defaults to `xfs`.'),
+  failover: failover.optional(),
 });
 
 export const storageClassResponse = z

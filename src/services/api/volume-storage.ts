@@ -1,6 +1,7 @@
 /** What the API reports about volumes on network storage. Pure. */
 
 import {
+  type FenceTest,
   type NetworkVolume,
   type NetworkVolumeFailure,
   type NetworkVolumeState,
@@ -17,11 +18,13 @@ export interface VolumeStorage {
   /** True from `volume adopt` until the first confirmed mount. */
   readonly isAdopted?: true | undefined;
   readonly failure?: NetworkVolumeFailure | undefined;
+  readonly fenceTest?: FenceTest | undefined;
 }
 
 export function toVolumeStorage(reservation: ReservationStatus, volume: NetworkVolume): VolumeStorage {
-  const { className, failure, isAdopted, provider } = volume;
-  return { className, providerId: provider?.id, state: networkStateOf(reservation, volume), isAdopted, failure };
+  const { className, failure, fenceTest, isAdopted, provider } = volume;
+  const state = networkStateOf(reservation, volume);
+  return { className, providerId: provider?.id, state, isAdopted, failure, fenceTest };
 }
 
 /** Keeps only what explains the state of network volumes. Their parameters and contexts can hold credentials. */

@@ -20,6 +20,7 @@ import { findLastHealthyVersion } from '../records/app-versions.js';
 import type { App } from '../records/apps.js';
 import { appIdFromInstanceId } from '../records/instance-id.js';
 import { isRunFinished } from '../records/jobs.js';
+import { TEST_APP } from '../records/storage-classes.js';
 import { parentGroupId } from '../spec/app-id.js';
 import { hasPersistentVolumes } from '../spec/app-traits.js';
 import { isDeepEqual } from '../spec/configuration.js';
@@ -140,6 +141,7 @@ export function appIdsInChange(view: ServicesView, change: DefinitionChange): re
   if (change.type === 'apps') return change.apps.map(({ id }) => id);
   if (change.type === 'delete-orphan') return [appIdFromInstanceId(change.instanceId)];
   if (change.type === 'evacuate' || change.type === 'power-off' || change.type === 'storage-class') return [];
+  if (change.type === 'storage-test') return [TEST_APP.id];
   if (change.type === 'mark-restore') return [...new Set(change.volumes.map(({ appId }) => appId))];
   if (change.type === 'kill') return [...new Set(change.instances.map(appIdFromInstanceId))];
   return change.type === 'cancel' ? (view.deployments.get(change.deploymentId)?.affectedApps ?? []) : [change.appId];
@@ -265,6 +267,8 @@ class AppChecks {
         return [permissions.whyNotAdminister('release the volumes of a machine that is switched off')];
       case 'storage-class':
         return [permissions.whyNotAdminister('change storage classes')];
+      case 'storage-test':
+        return [permissions.whyNotAdminister('test storage classes')];
       case 'adopt-volume':
         return [permissions.whyNotAdminister('adopt volumes')];
       case 'reset-delay':

@@ -60,6 +60,14 @@ export interface NetworkVolume extends Pick<StorageClass, 'fsType' | 'parameters
   readonly failedAgentIds?: readonly string[] | undefined;
   /** The last failure. The success of the same operation clears it. */
   readonly failure?: NetworkVolumeFailure | undefined;
+  /** Set on the scratch volume of `storage test`, once the scheduler has begun to take it from its holder. */
+  readonly fenceTest?: FenceTest | undefined;
+}
+
+export interface FenceTest {
+  /** The last three are final. `detached`: the storage has refused a second attachment, and detached the first. */
+  readonly stage: 'attaching' | 'detaching' | 'attached-twice' | 'detached' | 'failed';
+  readonly error?: string | undefined;
 }
 
 export interface NetworkVolumeFailure {
@@ -82,7 +90,7 @@ export type MoveCause =
   /** The agent has no room for an update. */
   | 'room'
   | 'mount-failure'
-  /** The agent is unreachable or gone, and cannot write to the volumes any more. */
+  /** The agent is unreachable or gone. It cannot write to the volumes any more, or the storage can cut it off. */
   | 'agent-lost';
 
 export interface ReservationMove {
@@ -111,6 +119,13 @@ export interface MoveObstacle {
   readonly shortage?: string | undefined;
   /** For `local-data`: a volume or host path that cannot move, such as "shop:uploads". */
   readonly localData?: string | undefined;
+}
+
+/** What the last review has found out about a group of reservations. `ReservationStatus` documents the fields. */
+export interface MoveStatus {
+  readonly isMovable: boolean;
+  readonly failsOver: boolean;
+  readonly obstacle: MoveObstacle | undefined;
 }
 
 interface NetworkFacts {

@@ -183,6 +183,8 @@ export interface ReservationStatus extends Reservation {
   readonly losses?: readonly OpenLoss[] | undefined;
   /** True if the agent is unreachable or gone, and may still have one of the network volumes mounted. */
   readonly isStranded?: true | undefined;
+  /** True if it is stranded, and leaves that agent without an operator. */
+  readonly failsOver?: true | undefined;
   /** True if the reservation moves with network volumes, and has no data on its agent. */
   readonly isMovable?: true | undefined;
   /** Set while the reservation has to move, and has nowhere to go. */

@@ -1,7 +1,7 @@
 /** Implements `storage set`, `list`, `show` and `delete`. */
 import { isNotFound, MesoError } from '../../../base/error.js';
 import { invalidFlagError } from '../../../base/flags/bad-flag.js';
-import { formatMegabytes } from '../../../base/text/format.js';
+import { formatLocalDateTime, formatMegabytes } from '../../../base/text/format.js';
 import type { StorageClassRequest, StorageClassResource } from '../../../services/api/storage-classes.js';
 import { detailFields, tableSection } from '../../../views/fields/details/details.js';
 import { type ConfirmOptions, confirm } from '../../shared/input/confirm.js';
@@ -10,13 +10,13 @@ import { formatJsonOrYaml, type OutputFormat } from '../../shared/output/output-
 import { formatTable } from '../../shared/output/table.js';
 import { type ServicesSession, send } from '../../shared/sessions/services-session.js';
 
-interface SetFlags extends Pick<StorageClassRequest, 'fs' | 'plugin'> {
+interface SetFlags extends Pick<StorageClassRequest, 'failover' | 'fs' | 'plugin'> {
   readonly parameter?: readonly string[] | undefined;
 }
 
 /** Throws BAD_INPUT for a malformed `--parameter`. The last mention of a parameter decides. */
 export function toStorageClassRequest(name: string, flags: SetFlags): StorageClassRequest {
-  const { fs, parameter = [], plugin } = flags;
+  const { failover, fs, parameter = [], plugin } = flags;
   const changes = new Map<string, string | undefined>();
   for (const text of parameter) {
     const at = text.indexOf('=');
@@ -28,42 +28,50 @@ export function toStorageClassRequest(name: string, flags: SetFlags): StorageCla
     [...changes].flatMap(([key, value]) => (value === undefined ? [] : [[key, value]])),
   );
   const remove_parameters = [...changes.keys()].filter((key) => changes.get(key) === undefined);
-  return { name, plugin, parameters, remove_parameters, fs };
+  return { name, plugin, parameters, remove_parameters, fs, failover };
 }
 
 export async function setStorageClass(request: StorageClassRequest, json: boolean, session: ServicesSession) {
-  const { storage_class } = await call(session, (signal) => session.services.setStorageClass(request, signal));
-  const { fs, name, plugin } = storage_class;
+  const { storage_class } = await callStorageRoute(session, (signal) =>
+    session.services.setStorageClass(request, signal),
+  );
+  const { failover, fs, name, plugin } = storage_class;
   await session.console.print(
     json
       ? await formatJsonOrYaml('json', storage_class)
-      : `Stored storage class ${name}: plugin ${plugin}, file system ${fs}\n`,
+      : `Stored storage class ${name}: plugin ${plugin}, ${fs}, ${failover} failover\n`,
   );
 }
 
 export async function listStorageClasses(format: OutputFormat, session: ServicesSession): Promise<void> {
   const { console, services } = session;
-  const classes = await call(session, (signal) => services.storageClasses(signal));
+  const classes = await callStorageRoute(session, (signal) => services.storageClasses(signal));
   if (format === 'json' || format === 'yaml') return console.print(await formatJsonOrYaml(format, classes));
   if (classes.length === 0)
     return console.printMessage('No storage classes that you may use. Try: mesoctl storage set NAME --plugin PLUGIN');
-  const heads = ['NAME', 'PLUGIN', 'FS', rightAligned('VOLUMES'), rightAligned('SIZE')];
-  const rows = classes.map((one) => [one.name, one.plugin, one.fs, String(one.volumes), formatMegabytes(one.size_mb)]);
+  const heads = ['NAME', 'PLUGIN', 'FS', 'FAILOVER', ...['VOLUMES', 'SIZE'].map(rightAligned)];
+  const rows = classes.map(({ failover, fs, name, plugin, size_mb, volumes }) => [
+    ...[name, plugin, fs, failover],
+    ...[String(volumes), formatMegabytes(size_mb)],
+  ]);
   const lines = format === 'name' ? classes.map(({ name }) => name) : formatTable(heads, rows);
   return console.print(`${lines.join('\n')}\n`);
 }
 
 export async function showStorageClass(name: string, format: OutputFormat, session: ServicesSession): Promise<void> {
-  const found = await call(session, (signal) => session.services.storageClass(name, signal));
+  const found = await callStorageRoute(session, (signal) => session.services.storageClass(name, signal));
   if (format === 'json' || format === 'yaml') return session.console.print(await formatJsonOrYaml(format, found));
   return session.console.print(format === 'name' ? `${name}\n` : formatClass(found, session.nowMs() / 1000));
 }
 
 function formatClass(resource: StorageClassResource, now: number): string {
-  const { fs, name, parameters = {}, plugin, size_mb, teams, volumes } = resource;
+  const { failover, fs, name, parameters = {}, plugin, size_mb, teams, test, volumes } = resource;
+  const testedAt = test && formatLocalDateTime(Date.parse(test.time) / 1000);
   const fields = detailFields([
     ['Plugin', plugin],
     ['File system', fs],
+    ['Failover', failover],
+    ['Fencing', test ? `${test.fences ? 'yes' : 'no'}, tested ${testedAt}` : 'not tested'],
     ['Volumes', String(volumes)],
     ['Size', formatMegabytes(size_mb)],
   ]);
@@ -86,17 +94,20 @@ export async function deleteStorageClass(
   session: ServicesSession,
 ): Promise<number> {
   const { cluster, console, services } = session;
-  const { plugin } = await call(session, (signal) => services.storageClass(name, signal));
-  const items = [`its parameters for ${plugin}`];
+  const { plugin } = await callStorageRoute(session, (signal) => services.storageClass(name, signal));
+  const items = [`its parameters for ${plugin}, and the result of its test`];
   if (!(await confirm({ text: `Delete the storage class ${name}?`, items, hasDryRun: false }, flags, cluster)))
     return 1;
-  const { storage_class } = await call(session, (signal) => services.deleteStorageClass(name, signal));
+  const { storage_class } = await callStorageRoute(session, (signal) => services.deleteStorageClass(name, signal));
   await console.print(flags.json ? await formatJsonOrYaml('json', storage_class) : `Deleted storage class ${name}\n`);
   return 0;
 }
 
 /** Sends a request, and distinguishes a scheduler without these routes from a missing class. */
-function call<T>(session: ServicesSession, request: (signal: AbortSignal) => Promise<T>): Promise<T> {
+export function callStorageRoute<T>(
+  session: ServicesSession,
+  request: (signal: AbortSignal) => Promise<T>,
+): Promise<T> {
   return send(session, (signal) =>
     request(signal).catch(async (error: unknown) => {
       if (!isNotFound(error) || (await session.services.native.info(signal)).features.includes('storage-classes'))

@@ -33,6 +33,8 @@ export interface ExecOptions extends TaskReference {
 export interface RunInContainerOptions extends Pick<ExecOptions, 'interactive' | 'tty' | 'user' | 'words'> {
   /** Receives the output. The default writes to this process's streams and handles a closed pipe. */
   readonly write?: TaskOutputWriter['write'] | undefined;
+  /** Stops waiting for the command, as a second Ctrl-C does. */
+  readonly signal?: AbortSignal | undefined;
 }
 
 /** SIGKILL and SIGTERM, which all processes in a container receive when its task is killed. */
@@ -67,7 +69,7 @@ export async function runInContainer(
       ...jobOf(options, containerId),
       address: task.address,
       write: options.write ?? createTaskOutputWriter(interrupts).write,
-      leave,
+      leave: options.signal ? AbortSignal.any([leave, options.signal]) : leave,
     }).catch((error: unknown) => {
       throw explainFailure(error, task);
     });

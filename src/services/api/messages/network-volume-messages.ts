@@ -81,6 +81,7 @@ function nameOf(reservation: ReservationStatus, volume = reservation.networkVolu
 export function explainNetworkWait(reservation: ReservationStatus): NetworkWait | undefined {
   const { full, move, networkVolumes = [], place } = reservation;
   if (networkVolumes.length === 0 && move === undefined) return undefined;
+  if (reservation.failsOver) return explainFailover(reservation);
   if (reservation.isStranded) return explainStranding(reservation);
   const local = localHoldOf(reservation);
   if (local === 'unverified' || local === 'outdated') return undefined;
@@ -145,6 +146,14 @@ function describeMoveObstacle(reservation: ReservationStatus, obstacle: MoveObst
     return `${agent} has the plugin${networkVolumes[0] ? ` ${networkVolumes[0].plugin}` : ''} and meets the constraints`;
   const own = place.volumes?.find(({ id }) => !networkVolumes.some((one) => one.id === id));
   return `it is used together with ${localData ?? own?.containerPath ?? 'data'}, which is on that agent's own disk`;
+}
+
+/** Explains why a stranded volume that needs no operator has not left its agent yet. */
+export function explainFailover(reservation: ReservationStatus): NetworkWait {
+  const { networkVolumes, place } = reservation;
+  const failed = networkVolumes?.find(({ failure }) => failure?.operation === 'detach');
+  const search = toProgress(`choosing another agent for ${nameOf(reservation)}, because ${place.host} is unreachable`);
+  return explainNetworkFailure(reservation, failed) ?? explainMove(reservation) ?? search;
 }
 
 export function explainStranding(reservation: ReservationStatus): NetworkWait {

@@ -21,6 +21,7 @@ import type { AppEntry } from '../state/app-entry.js';
 import { isReservationRetained, presenceOf } from '../state/reservation-states.js';
 import type { ServicesContext } from '../step/context.js';
 import { changeStorageClass } from '../storage/classes.js';
+import { controlFenceTest } from '../storage/fence-test.js';
 import { adoptVolume, powerOff } from '../storage/volume-requests.js';
 import { describeSilentMember, validateKillAndScale } from '../validation/member-changes.js';
 import { findClassChange } from '../validation/resident-changes.js';
@@ -63,6 +64,8 @@ export function handleChangeRequest(
       return growVolume(context, change);
     case 'storage-class':
       return changeStorageClass(context, change, by.principal);
+    case 'storage-test':
+      return controlFenceTest(context, change, by.principal);
     case 'power-off':
       return powerOff(context, change);
     case 'adopt-volume':

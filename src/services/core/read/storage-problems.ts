@@ -3,6 +3,7 @@
 import { groupBy } from '../../../base/group-by.js';
 import { sh } from '../../../base/text/shell-word.js';
 import {
+  explainFailover,
   explainMove,
   explainNetworkFailure,
   explainStranding,
@@ -33,15 +34,16 @@ export function findAppNetworkProblem(view: ServicesView, { spec }: App, now: nu
 }
 
 function findProblem(view: ServicesView, copy: ReservationStatus, now: number): ServiceProblem | undefined {
-  const { isStranded, moveObstacle, networkVolumes, place } = copy;
+  const { failsOver, isStranded, moveObstacle, networkVolumes, place } = copy;
   if (networkVolumes === undefined) return undefined;
   const toProblem = (code: ServiceProblem['code'], summary: string, wait: NetworkWait | undefined, since = now) => {
     const subject = { kind: 'volume', id: `/${volumeReferenceOf(copy)}`, agentId: place.agentId } as const;
     return { ...subject, code, severity: SEVERITIES[code], summary, cause: wait?.cause, since, advice: wait?.advice };
   };
   if (isStranded) {
-    const since = view.awaySinceOf(place.agentId);
-    return toProblem('volume-stranded', `is stranded on ${place.host}`, explainStranding(copy), since);
+    const wait = failsOver ? explainFailover(copy) : explainStranding(copy);
+    if (wait.code === 'starting') return undefined;
+    return toProblem('volume-stranded', `is stranded on ${place.host}`, wait, view.awaySinceOf(place.agentId));
   }
   for (const volume of networkVolumes) {
     const { fault, operation, since = now } = volume.failure ?? {};

@@ -9,7 +9,7 @@ import type { App, AppEvent, HostPathHomes, Rollout } from '../../records/apps.j
 import { lastWriteOf, latestWriteOf, sortByLastWrite } from '../../records/copies.js';
 import { appIdFromInstanceId, uuidOf } from '../../records/instance-id.js';
 import type { EndedTask, Instance, LeaderVacancy, RecentAgent, TaskFailure } from '../../records/instances.js';
-import { type MoveObstacle, mayBeMounted } from '../../records/network-volumes.js';
+import { type MoveStatus, mayBeMounted } from '../../records/network-volumes.js';
 import type { Project } from '../../records/projects.js';
 import type { FullAgents, LaunchQueueStatus } from '../../records/queues.js';
 import {
@@ -110,8 +110,7 @@ export class ServicesState implements ServicesView {
   /** The status of each reservation that is too small for its app, by instance id. */
   readonly resizes = new Map<string, ResizeStatus>();
   /** The reservations that have network volumes or share some, by instance id, as of their last review. */
-  moveStatuses: ReadonlyMap<string, { readonly isMovable: boolean; readonly obstacle: MoveObstacle | undefined }> =
-    new Map();
+  moveStatuses: ReadonlyMap<string, MoveStatus> = new Map();
   /** The shared volumes that tasks may mount, by the persistence id of their current copy. */
   mountableVolumes: ReadonlyMap<string, string> = new Map();
   /** Why a shared volume could not be created or enlarged with the last offer, by volume name. */
@@ -422,7 +421,7 @@ export class ServicesState implements ServicesView {
   #statusOf(reservation: Reservation): ReservationStatus {
     const entry = this.inventory.of(reservation);
     const agent = this.agents.get(reservation.place.agentId);
-    const { isMovable, obstacle: moveObstacle } = this.moveStatuses.get(reservation.instanceId) ?? {};
+    const { failsOver, isMovable, obstacle: moveObstacle } = this.moveStatuses.get(reservation.instanceId) ?? {};
     const hasVanished = entry === undefined && !isMovable && this.#mustBeListed(reservation, agent);
     return {
       ...reservation,
@@ -437,6 +436,7 @@ export class ServicesState implements ServicesView {
       hasVanished: hasVanished || undefined,
       losses: this.openLossesOf(reservation),
       isStranded: this.isStranded(reservation) || undefined,
+      failsOver: failsOver || undefined,
       isMovable: isMovable || undefined,
       moveObstacle,
     };
@@ -444,9 +444,13 @@ export class ServicesState implements ServicesView {
 
   /** Whether the master has given up on an agent that may still have one of the network volumes mounted. */
   isStranded({ networkVolumes, place }: Reservation): boolean {
-    if (!this.hasAgentList || !networkVolumes?.some(mayBeMounted)) return false;
-    const agent = this.agents.get(place.agentId);
-    return agent === undefined || agent.isUnreachable === true;
+    return networkVolumes?.some(mayBeMounted) === true && this.isAgentLost(place.agentId);
+  }
+
+  /** Whether the agent is unreachable or gone. */
+  isAgentLost(agentId: string): boolean {
+    const agent = this.agents.get(agentId);
+    return this.hasAgentList && (agent === undefined || agent.isUnreachable === true);
   }
 
   /** Whether the agent has reported the reservation's volumes before, and lists all that it has now. */

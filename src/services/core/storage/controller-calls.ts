@@ -14,6 +14,7 @@ import type { ServicesEvent } from '../protocol/protocol.js';
 import { forgetNetworkVolume, recordNetworkVolume } from '../reservations/transitions.js';
 import type { ServicesContext } from '../step/context.js';
 import { retryDelayMs } from '../volumes/operation-attempts.js';
+import { afterFenceTestCall, fenceTestCallOf } from './fence-test.js';
 
 const FIRST_RETRY_MS = 1_000;
 /** After this many failures in a row, an expansion is given up, and a refused creation counts as never having happened. */
@@ -93,7 +94,10 @@ export class ControllerCalls {
     );
     const progress = this.#progressOf(volume);
     progress.isCalling = false;
-    if (call.type === 'detach' && volume.step !== 'detaching') progress.strayNodeIds = progress.strayNodeIds?.slice(1);
+    if (call.type !== 'probe' && volume.step === 'held' && volume.fenceTest !== undefined)
+      recordNetworkVolume(context, reservation, afterFenceTestCall(volume, result));
+    else if (call.type === 'detach' && volume.step !== 'detaching')
+      progress.strayNodeIds = progress.strayNodeIds?.slice(1);
     // An operator or an agent's report may have changed the step meanwhile.
     else if (call.type !== 'probe' && call.type !== callOf(volume)?.type) return;
     else if (result.type !== 'done')
@@ -153,6 +157,7 @@ export class ControllerCalls {
 /** Returns the call of the volume's step. An attached volume needs none while it waits for its CREATE. */
 function callOf(volume: NetworkVolume, strayNodeId?: string): ControllerCall | undefined {
   const { creation, fsType, nodeIds: [nodeId = ''] = [], parameters, plugin, provider, size, step } = volume;
+  if (step === 'held') return fenceTestCallOf(volume);
   if (step === 'creating')
     return creation && { type: 'create', plugin, name: volume.providerName, fsType, parameters, ...creation };
   const target = { plugin, providerId: provider?.id ?? '' };
@@ -182,7 +187,8 @@ function afterSuccess(
       return { ...volume, publishContext: result.publishContext ?? {} };
     case 'detach': {
       const formerNodeIds = [...new Set([call.nodeId, ...(volume.formerNodeIds ?? [])])].slice(0, MAX_FORMER_NODES);
-      return { ...volume, step: 'free', nodeIds: undefined, formerNodeIds };
+      const nodeIds = volume.nodeIds?.filter((nodeId) => nodeId !== call.nodeId) ?? [];
+      return { ...volume, formerNodeIds, ...(nodeIds.length > 0 ? { nodeIds } : { step: 'free', nodeIds: undefined }) };
     }
     default:
       return volume;

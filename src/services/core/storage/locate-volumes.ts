@@ -5,6 +5,7 @@
  * Invariant: after a snapshot restore, a volume gets no call until an agent has it mounted, or all agents have reported.
  */
 
+import type { Instance } from '../../records/instances.js';
 import { mayBeMounted, type NetworkVolume, withFailure } from '../../records/network-volumes.js';
 import type { Reservation } from '../../records/reservations.js';
 import { removeInstance, requeueInstance } from '../instances/instances.js';
@@ -45,11 +46,17 @@ export function locateVolume(
 }
 
 /** Ends the restored record of a task that had to stop before its volumes moved. Its agent may never return to report that. */
-function dropFormerTask(context: ServicesContext, { appId, instanceId }: Reservation): void {
+function dropFormerTask(context: ServicesContext, { instanceId }: Reservation): void {
   const { state } = context;
-  const [appEntry, instance] = [state.appEntry(appId), state.instance(instanceId)];
-  if (appEntry === undefined || instance?.place === undefined) return;
-  if (instance.place.agentId === state.reservations.get(instanceId)?.place.agentId) return;
+  const instance = state.instance(instanceId);
+  if (instance?.place !== undefined && instance.place.agentId !== state.reservations.get(instanceId)?.place.agentId)
+    giveUpTask(context, instance);
+}
+
+/** Treats the instance's task as ended, without a report from its agent. */
+export function giveUpTask(context: ServicesContext, instance: Instance): void {
+  const appEntry = context.state.appEntry(instance.appId);
+  if (appEntry === undefined) return;
   if (instance.phase === 'stopping' || instance.phase === 'replaced')
     removeInstance(context, appEntry, instance, 'Killed');
   else requeueInstance(context, appEntry, instance, undefined);

@@ -17,7 +17,7 @@ import { findLocalData, groupOf, specsOn } from '../state/network-groups.js';
 import { isInventoryConfirmed } from '../state/reservation-inventory.js';
 import type { ServicesState } from '../state/services-state.js';
 import type { ServicesContext, VolumeSearch } from '../step/context.js';
-import { findMoveCause, type Group, isDestination, MAX_FAILED_AGENTS, volumesOf } from './moves.js';
+import { findMoveCause, type Group, isDestination, MAX_FAILED_AGENTS, needsOperator, volumesOf } from './moves.js';
 import { type StorageIndex, topologyOf } from './storage-index.js';
 import { entryOn, shortfallOn, sumShortfalls } from './storage-operations.js';
 
@@ -66,7 +66,7 @@ export class MovePlanner {
       for (const member of group) arrive(context, member);
       return undefined;
     }
-    const cause = group.some((one) => state.isStranded(one)) ? undefined : findMoveCause(context, index, group);
+    const cause = needsOperator(state, group) ? undefined : findMoveCause(context, index, group);
     const move = group.find((one) => one.move)?.move;
     if (move !== undefined) {
       const isWanted = cause !== undefined && localData === undefined;

@@ -4,7 +4,7 @@ import { groupBy } from '../../../base/group-by.js';
 import { agentSuitsProfile, resourceProfileOf } from '../../placement/resource-profile.js';
 import type { SchedulerAgent } from '../../placement/scheduler-agent.js';
 import type { Instance } from '../../records/instances.js';
-import type { MoveCause, NetworkVolume } from '../../records/network-volumes.js';
+import { type MoveCause, mayBeMounted, type NetworkVolume } from '../../records/network-volumes.js';
 import type { Reservation } from '../../records/reservations.js';
 import { findMissingMember, isKnownReady, isStoppable } from '../decisions/missing-member.js';
 import { minReadyInstances } from '../decisions/phases.js';
@@ -15,6 +15,7 @@ import { findVolumesOfRuns } from '../state/volume-users.js';
 import type { ServicesContext } from '../step/context.js';
 import { findAgentMismatch } from '../volumes/shared-volume-placement.js';
 import { findViolatedConstraint } from '../volumes/volume-requests.js';
+import { hasSameSettings } from './classes.js';
 import type { StorageIndex } from './storage-index.js';
 
 export type Group = readonly Reservation[];
@@ -28,6 +29,18 @@ export function volumesOf(group: Group): readonly NetworkVolume[] {
 
 export function instancesOn(state: ServicesState, group: Group): readonly Instance[] {
   return group.flatMap(({ instanceId }) => state.instance(instanceId) ?? []);
+}
+
+/**
+ * Whether a lost agent may have one of the volumes mounted, and a detach is not known to cut it off. A test shows that only
+ * for volumes with the tested settings.
+ */
+export function needsOperator(state: ServicesState, group: Group): boolean {
+  const failsOver = (volume: NetworkVolume) => {
+    const storageClass = state.storageClasses.get(volume.className);
+    return storageClass?.failsOver === true && hasSameSettings(storageClass, volume);
+  };
+  return volumesOf(group.filter((one) => state.isStranded(one))).some((one) => mayBeMounted(one) && !failsOver(one));
 }
 
 /** Returns the first reason for which a member cannot stay on its agent. */

@@ -2,7 +2,12 @@
 
 import type { TimerHandle } from '../../../base/timers.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
-import { type MoveObstacle, type NetworkVolume, withoutFailure } from '../../records/network-volumes.js';
+import {
+  type MoveObstacle,
+  type MoveStatus,
+  type NetworkVolume,
+  withoutFailure,
+} from '../../records/network-volumes.js';
 import { type Reservation, sharedVolumeIn, targetAgentIdOf } from '../../records/reservations.js';
 import { isDeepEqual } from '../../spec/configuration.js';
 import { sharedVolumesOf } from '../../spec/shared-volumes.js';
@@ -26,9 +31,10 @@ import { OperationAttempts } from '../volumes/operation-attempts.js';
 import { ACCEPT_TIMEOUT_MS } from '../volumes/volume-requests.js';
 import { ControllerCalls } from './controller-calls.js';
 import { followDeclarations } from './declared-volumes.js';
-import { locateVolume } from './locate-volumes.js';
+import { TestAppExpiry } from './fence-test.js';
+import { giveUpTask, locateVolume } from './locate-volumes.js';
 import { MovePlanner } from './move-planner.js';
-import { type Group, instancesOn, maySpare, volumesOf } from './moves.js';
+import { type Group, instancesOn, maySpare, needsOperator, volumesOf } from './moves.js';
 import { StorageIndex } from './storage-index.js';
 import {
   entryOn,
@@ -38,6 +44,7 @@ import {
   reserveFrom,
   shortfallOn,
 } from './storage-operations.js';
+import { detachMountedVolumes } from './volume-requests.js';
 import { advanceVolume, EXPANSION_RETRY_MS, needsExpansion } from './volume-steps.js';
 
 /** How often a waiting group checks whether runs have ended and other instances are ready, which causes no review. */
@@ -56,6 +63,7 @@ export class StorageReconciler implements StorageHandler {
   readonly #calls = new ControllerCalls();
   readonly #moves = new MovePlanner();
   readonly #attempts = new OperationAttempts();
+  readonly #testApp = new TestAppExpiry();
 
   invalidate(): void {
     this.#isStale = true;
@@ -83,19 +91,21 @@ export class StorageReconciler implements StorageHandler {
     const { state } = context;
     for (const one of [...state.reservations.all()]) followDeclarations(context, one);
     if (!state.hasAgentList || !state.framework.isConnected) return;
+    this.#testApp.review(context);
     const seeds = [...state.reservations.all()].filter(({ move, networkVolumes }) => networkVolumes ?? move);
     const index = new StorageIndex(state, seeds);
     this.#index = index;
     this.#needs = new Map();
     this.#moves.begin();
-    const statuses = new Map<string, { readonly isMovable: boolean; readonly obstacle: MoveObstacle | undefined }>();
+    const statuses = new Map<string, MoveStatus>();
     for (const seed of seeds.flatMap(({ instanceId }) => state.reservations.get(instanceId) ?? [])) {
       if (statuses.has(seed.instanceId)) continue;
       const ids = groupOf(state, seed).map(({ instanceId }) => instanceId);
       const members = () => ids.flatMap((id) => state.reservations.get(id) ?? []);
       const obstacle = this.#reviewGroup(context, index, members);
       const isMovable = isReservationRetained(seed) && findLocalData(state, members()) === undefined;
-      for (const id of ids) statuses.set(id, { isMovable, obstacle });
+      const failsOver = isMovable && members().some((one) => state.isStranded(one)) && !needsOperator(state, members());
+      for (const id of ids) statuses.set(id, { isMovable, failsOver, obstacle });
     }
     for (const id of new Set([...statuses.keys(), ...state.moveStatuses.keys()]))
       if (!isDeepEqual(statuses.get(id), state.moveStatuses.get(id))) announce(context, state.reservations.get(id));
@@ -122,9 +132,8 @@ export class StorageReconciler implements StorageHandler {
       const held = pairs().filter(([, { step }]) => step === 'held');
       isWaiting = true;
       this.#checkSoon(context);
-      return (
-        maySpare(context, members()) && held.every(([one, volume]) => this.#calls.isResponding(context, one, volume))
-      );
+      const isSpared = members().every(({ place }) => state.isAgentLost(place.agentId)) || maySpare(context, members());
+      return isSpared && held.every(([one, volume]) => this.#calls.isResponding(context, one, volume));
     };
     const isActive = members().every((one) => presenceOf(one) === 'created');
     const obstacle = isActive ? this.#moves.review(context, index, members(), mayStop) : undefined;
@@ -133,6 +142,7 @@ export class StorageReconciler implements StorageHandler {
       ? []
       : pairs().filter(([, one]) => one.step === 'held' && one.failure?.operation === 'detach');
     if (stale !== undefined) recordNetworkVolume(context, stale[0], withoutFailure(stale[1], 'detach'));
+    cutOff(context, members());
     stopTasks(context, members());
     for (const one of members()) {
       freeResources(context, this.#attempts, index, one);
@@ -218,6 +228,26 @@ function releaseForExpansion(context: ServicesContext, group: Group, mayStop: ()
     recordNetworkState(context, member, {
       networkVolumes: volumesOf([member]).map((one) => (isDue(one) ? { ...one, step: 'releasing' } : one)),
     });
+}
+
+/**
+ * Gives up the tasks of a group that is leaving an unreachable agent, and then detaches its volumes. The tasks could still
+ * answer from their caches, so they leave discovery first. They are killed as unknown if their agent returns.
+ */
+function cutOff(context: ServicesContext, group: Group): void {
+  const { state } = context;
+  const leaving = group.filter(({ move, place }) => move?.isLeaving && state.isAgentLost(place.agentId));
+  if (leaving.length === 0 || needsOperator(state, group)) return;
+  for (const { instanceId, move } of leaving) {
+    const instance = state.instance(instanceId);
+    if (instance?.place === undefined) continue;
+    recordInstanceEvent(context, instance, 'unreachable', `it fails over to ${move?.host} with its volumes`);
+    giveUpTask(context, instance);
+  }
+  for (const { instanceId } of leaving) {
+    const member = state.reservations.get(instanceId);
+    if (member !== undefined) detachMountedVolumes(context, member);
+  }
 }
 
 /** Stops the tasks that are leaving, or that use a volume which is to be unmounted. */

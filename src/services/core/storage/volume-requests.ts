@@ -2,6 +2,7 @@
 
 import { adviseToStop } from '../../api/messages/reservation-messages.js';
 import { mayBeMounted, type NetworkVolume } from '../../records/network-volumes.js';
+import type { Reservation } from '../../records/reservations.js';
 import type { AppChangeResult, ServicesChange } from '../protocol/protocol.js';
 import { isVolumeMounted } from '../reservations/reservation-users.js';
 import { forgetNetworkVolume, recordNetworkState, recordNetworkVolume } from '../reservations/transitions.js';
@@ -21,10 +22,15 @@ export function powerOff(context: ServicesContext, { agentId }: Request<'power-o
     if (one.place.agentId !== agentId || !one.networkVolumes?.some(mayBeMounted)) continue;
     const fields = { instance: one.instanceId, host: one.place.host };
     outbox.log('warn', 'releasing the volumes of a machine that an operator has declared switched off', fields);
-    const networkVolumes = one.networkVolumes.map((volume) => (mayBeMounted(volume) ? toDetaching(volume) : volume));
-    recordNetworkState(context, one, { networkVolumes });
+    detachMountedVolumes(context, one);
   }
   return { type: 'done' };
+}
+
+/** Call it only if the holder cannot write to the volumes once they are detached. */
+export function detachMountedVolumes(context: ServicesContext, reservation: Reservation): void {
+  const networkVolumes = reservation.networkVolumes?.map((one) => (mayBeMounted(one) ? toDetaching(one) : one));
+  recordNetworkState(context, reservation, { networkVolumes });
 }
 
 export function adoptVolume(context: ServicesContext, request: Request<'adopt-volume'>): AppChangeResult {

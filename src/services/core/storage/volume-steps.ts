@@ -50,7 +50,8 @@ export function advanceVolume(
       return report.isListed ? toHeld(volume) : volume;
     case 'held':
       if (mustDetach) return { ...volume, step: 'releasing' };
-      return report === undefined || report.mount?.state === 'mounted'
+      // A test breaks the mount on purpose, and a new mount would hide the result.
+      return report === undefined || report.mount?.state === 'mounted' || volume.fenceTest !== undefined
         ? volume
         : afterMountFailure(context, volume, report);
     case 'releasing': {
@@ -70,7 +71,7 @@ export function advanceVolume(
   }
 }
 
-/** Call it only with a proof that no machine has the volume mounted. */
+/** Call it only with a proof that no machine has the volume mounted, or if the detach cuts that machine off. */
 export function toDetaching(volume: NetworkVolume): NetworkVolume {
   return { ...withoutFailure(volume, 'unmount'), step: 'detaching', publishContext: undefined };
 }

@@ -44,6 +44,7 @@ import { searchNames } from './search.js';
 import { acceptTrafficReport } from './traffic-reports.js';
 import {
   adoptVolume,
+  controlStorageTest,
   createReservation,
   deleteOrphan,
   deleteReservation,
@@ -72,6 +73,7 @@ export const EXTENSION_ROUTES: RouteTable<RouteHandler> = [
   [/^rollouts\/(.+)$/, { post: (request, id) => controlRollout(request, absoluteId(id)) }],
   [/^evacuations\/([^/]+)$/, { get: showEvacuation, post: controlEvacuation }],
   [/^power-offs\/([^/]+)$/, { post: powerOffAgent }],
+  [/^storage-test$/, { post: controlStorageTest }],
   [/^volumes$/, { get: listVolumes }],
   [/^volumes\/reservations\/(.+)$/, { post: createReservation, delete: deleteReservation }],
   [/^volumes\/imports\/(.+)$/, { post: finishImport }],

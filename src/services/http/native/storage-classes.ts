@@ -4,6 +4,7 @@ import { sh } from '../../../base/text/shell-word.js';
 import { teamOf } from '../../../security/rules/teams.js';
 import type { StorageClassRequest, StorageClassResource, StorageClassResponse } from '../../api/storage-classes.js';
 import { measureTeamStorage, storageLimitOf } from '../../core/state/storage-usage.js';
+import { hasSameSettings } from '../../core/storage/classes.js';
 import type { StorageClass } from '../../records/storage-classes.js';
 import type { ApiRequest } from '../api-request.js';
 import { jsonReply, type Reply } from '../reply.js';
@@ -51,7 +52,7 @@ function changeClass(request: ApiRequest, name: string, settings: StorageClassRe
 
 /** Returns the class with the given settings replaced. Throws BAD_INPUT if the result is invalid. */
 function applySettings(settings: StorageClassRequest, before: StorageClass | null): StorageClass {
-  const { fs, name, parameters: added = {}, plugin = before?.plugin, remove_parameters = [] } = settings;
+  const { failover, fs, name, parameters: added = {}, plugin = before?.plugin, remove_parameters = [] } = settings;
   const invalid = (why: string, ...suggestions: string[]) =>
     new MesoError('BAD_INPUT', `cannot store storage class ${name}: ${why}`, { suggestions });
   if (plugin === undefined)
@@ -63,7 +64,9 @@ function applySettings(settings: StorageClassRequest, before: StorageClass | nul
   const bytes = Buffer.byteLength(Object.entries(parameters).flat().join(''));
   if (bytes > MAX_PARAMETER_BYTES)
     throw invalid(`its parameters have ${bytes} bytes, and CSI allows ${MAX_PARAMETER_BYTES}. Remove or shorten some`);
-  return { name, plugin, parameters, fsType: fs ?? before?.fsType ?? 'xfs' };
+  const wanted = { name, plugin, parameters, fsType: fs ?? before?.fsType ?? 'xfs' };
+  const { failsOver, test } = before !== null && hasSameSettings(before, wanted) ? before : {};
+  return { ...wanted, failsOver: failover === undefined ? failsOver : failover === 'auto' || undefined, test };
 }
 
 function requireClass(request: ApiRequest, name: string): StorageClass {
@@ -79,7 +82,7 @@ function mayUse({ permissions: { caller }, services: { view } }: ApiRequest, nam
 }
 
 function toResource({ permissions, services: { view } }: ApiRequest, storageClass: StorageClass): StorageClassResource {
-  const { fsType, name, parameters, plugin } = storageClass;
+  const { failsOver, fsType, name, parameters, plugin, test } = storageClass;
   const volumes = view
     .networkReservations()
     .flatMap(({ networkVolumes = [], role }) => (permissions.maySeeRole(role) ? networkVolumes : []))
@@ -93,6 +96,8 @@ function toResource({ permissions, services: { view } }: ApiRequest, storageClas
     plugin,
     parameters: permissions.isAdmin ? parameters : undefined,
     fs: fsType,
+    failover: failsOver ? 'auto' : 'manual',
+    test: test && { time: new Date(test.at).toISOString(), fences: test.fences },
     volumes: volumes.length,
     size_mb: volumes.reduce((sum, { size }) => sum + size, 0),
     teams: teams.sort((a, b) => (a.name < b.name ? -1 : 1)),

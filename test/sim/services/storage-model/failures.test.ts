@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { dataHoldOf } from '../../../../src/services/records/reservations.js';
 import { SIZE, type Workload } from './definitions.js';
 import type { Operator } from './operator.js';
-import { callsOf, clusterWith, started } from './started.js';
+import { atEveryEvent, callsOf, clusterWith, started } from './started.js';
 
 const holdOf = (sim: Operator, name: Workload) => dataHoldOf(sim.volumeOf(name).reservation);
 
@@ -188,16 +188,4 @@ describe.for([
 function act(sim: Operator, action: (sim: Operator) => unknown): Operator {
   action(sim);
   return sim;
-}
-
-/** Runs `check` on a new cluster for each line that the first 10 seconds after `begin` add to the transcript. */
-function atEveryEvent(begin: () => Operator, check: (sim: Operator) => void): void {
-  for (let count = 0, hasMore = true; hasMore; count++) {
-    const sim = begin();
-    const end = sim.transcript.length + count;
-    hasMore = sim.run(10, () => sim.transcript.length >= end);
-    // The scheduler has reacted to the event after this time.
-    sim.run(count % 2 === 0 ? 0 : 0.15);
-    check(sim);
-  }
 }

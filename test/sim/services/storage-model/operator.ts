@@ -13,7 +13,9 @@ export class Operator extends StorageCluster {
 
   constructor(options: ClusterOptions = {}) {
     super(options);
-    const storageClass = { name: CLASS, plugin: PLUGIN, parameters: {}, fsType: 'xfs' };
+    const failover = options.failsOver && ({ failsOver: true, test: { at: 0, fences: true } } as const);
+    const storageClass = { name: CLASS, plugin: PLUGIN, parameters: {}, fsType: 'xfs', ...failover };
+    this.oracle.allowsFencing = options.failsOver === true;
     this.stored.set(`storage-class ${CLASS}`, { kind: 'storage-class', storageClass });
     this.restart();
     this.run(1);

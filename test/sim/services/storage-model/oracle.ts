@@ -25,6 +25,10 @@ export class Violation extends Error {
 }
 
 export class Oracle {
+  /** Whether a volume may be detached from a machine that the master has given up on. */
+  allowsFencing = false;
+  /** The mounts beneath which a volume may be detached. */
+  readonly fenceable = new WeakSet<Mount>();
   /** The acknowledged rows, by persistence id. */
   readonly #rows = new Map<string, number[]>();
   /** The persistence id on which each service last started, by a name such as "db data". */
@@ -49,6 +53,10 @@ export class Oracle {
     this.#rows.set(id, [...rows]);
   }
 
+  agentLost({ mounts }: Machine): void {
+    if (this.allowsFencing) for (const mount of mounts.values()) this.fenceable.add(mount);
+  }
+
   schedulerReplaced(): void {
     this.#calls.clear();
   }
@@ -59,7 +67,7 @@ export class Oracle {
     this.#calls.add(name);
     if (call.type !== 'detach') return;
     for (const { host, mounts } of this.machines.filter(({ nodeId }) => nodeId === call.nodeId))
-      for (const { device, isMounting, request } of mounts.values())
+      for (const { device, isMounting, request } of [...mounts.values()].filter((one) => !this.fenceable.has(one)))
         if (request.providerId === call.providerId && (device || isMounting))
           throw new Violation('no detach without a proof', `${describeCall(call)}, although ${host} has it mounted`);
   }

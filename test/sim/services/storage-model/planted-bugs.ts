@@ -67,4 +67,12 @@ export const STORAGE_BUGS: readonly StorageBug[] = [
     invariant: 'progress',
     seed: 105,
   },
+  {
+    name: 'a class with manual failover is detached from an unreachable agent',
+    file: 'services/core/storage/moves.ts',
+    from: 'storageClass?.failsOver === true && hasSameSettings(storageClass, volume)',
+    to: 'true',
+    invariant: 'no detach without a proof',
+    seed: 1,
+  },
 ];

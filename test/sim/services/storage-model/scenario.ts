@@ -57,6 +57,7 @@ export function setupOf(seed: number): ClusterOptions & { readonly workloads: Re
     provider,
     machines: Object.fromEntries(hosts.map((host, i) => [host, { cpus: 6, zone: hasZones && i > 1 ? 'b' : 'a' }])),
     workloads: new Map([...names].map((name) => [name, chance(0.25) ? { second: 'logs' } : {}])),
+    failsOver: provider === 'fencing' && chance(0.6),
   };
 }
 

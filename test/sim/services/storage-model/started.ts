@@ -31,3 +31,15 @@ export function started(name: Workload, settings: Settings = {}, options: Cluste
 export function callsOf({ provider }: Operator): readonly string[] {
   return provider.calls.map((call) => ('nodeId' in call ? `${call.type} ${call.nodeId}` : call.type));
 }
+
+/** Runs `check` on a new cluster for each line that the first 10 seconds after `begin` add to the transcript. */
+export function atEveryEvent(begin: () => Operator, check: (sim: Operator) => void): void {
+  for (let count = 0, hasMore = true; hasMore; count++) {
+    const sim = begin();
+    const end = sim.transcript.length + count;
+    hasMore = sim.run(10, () => sim.transcript.length >= end);
+    // The scheduler has reacted to the event after this time.
+    sim.run(count % 2 === 0 ? 0 : 0.15);
+    check(sim);
+  }
+}

@@ -24,6 +24,8 @@ import { Timeline } from './timeline.js';
 export interface ClusterOptions {
   readonly seed?: number;
   readonly provider?: ProviderKind;
+  /** Whether the class has automatic failover. */
+  readonly failsOver?: boolean;
   /** By host name. */
   readonly machines?: Readonly<Record<string, MachineOptions>>;
 }
@@ -338,6 +340,7 @@ export class StorageCluster extends ServicesSimulation {
   #giveUp(machine: Machine, link: 'gone' | 'unreachable'): void {
     this.log(`${machine.host} is ${link}`);
     machine.link = link;
+    this.oracle.agentLost(machine);
     this.cluster.loseAgent(machine.agentId, link);
     this.#report(machine);
   }

@@ -1,0 +1,85 @@
+/** Implements `storage test`. The scratch volume takes the same paths as any other, except for the detach beneath its writer. */
+import { getErrorMessage } from '../../../base/error.js';
+import { unwrapParsedFlag } from '../../../base/flags/bad-flag.js';
+import { formatMegabytes } from '../../../base/text/format.js';
+import { sh } from '../../../base/text/shell-word.js';
+import { parseMegabytes } from '../../../base/text/size.js';
+import { InterruptSignalListener } from '../../shared/input/interrupts.js';
+import { formatJsonOrYaml } from '../../shared/output/output-format.js';
+import {
+  type ServicesSession,
+  type ServicesSessionFlags,
+  send,
+  withServicesSession,
+} from '../../shared/sessions/services-session.js';
+import { type Holder, ScratchVolume } from './scratch-volume.js';
+import { callStorageRoute } from './storage-classes.js';
+
+interface TestFlags extends ServicesSessionFlags {
+  readonly size: string;
+  readonly json: boolean;
+}
+
+interface Findings {
+  readonly expands: boolean;
+  /** Why the class does not fence. Undefined if it does. */
+  readonly leak: string | undefined;
+}
+
+/** Returns the exit status. */
+export function testStorageClass(name: string, flags: TestFlags): Promise<number> {
+  const size = unwrapParsedFlag('--size', parseMegabytes(flags.size));
+  return withServicesSession(flags, async (session) => {
+    const { console, services } = session;
+    await callStorageRoute(session, (signal) => services.storageClass(name, signal));
+    const interrupts = new InterruptSignalListener(1);
+    const volume = new ScratchVolume(session, name, interrupts.stage(0));
+    try {
+      const { expands, leak } = await tryVolume(session, volume, size);
+      const fences = leak === undefined;
+      await send(session, (signal) => services.controlStorageTest({ action: 'record', fences }, signal));
+      const result = fences
+        ? `Storage class ${name} fences. To let its volumes leave a failed machine by themselves, run: ${sh`mesoctl storage set ${name} --failover auto`}\n`
+        : `Storage class ${name} does not fence: ${leak}. Its volumes leave a failed machine only after "mesoctl agent gone --powered-off".\n`;
+      const json = { name, fences, reason: leak ?? null, expands };
+      await console.print(flags.json ? await formatJsonOrYaml('json', json) : result);
+      return 0;
+    } catch (error) {
+      if (interrupts.first === undefined) throw error;
+      return 128 + interrupts.first.signal;
+    } finally {
+      // A failed deletion must hide neither the result nor an earlier error.
+      await volume.delete().catch((error: unknown) => {
+        console.printMessage(`mesoctl: warning: ${getErrorMessage(error)}. See: mesoctl volume list`);
+      });
+      interrupts.close();
+    }
+  });
+}
+
+async function tryVolume({ console }: ServicesSession, volume: ScratchVolume, size: number): Promise<Findings> {
+  const first = await volume.create(size);
+  await volume.write('first');
+  console.printMessage(`Created a volume of ${formatMegabytes(size)} on ${first.host}, and wrote to it.`);
+  const second = await volume.move({ not: first.host });
+  await volume.require('first');
+  console.printMessage(`Moved it to ${second.host}, which reads the data.`);
+  const refusal = await volume.expand(2 * size);
+  console.printMessage(refusal ? `Could not expand it: ${refusal}` : `Expanded it to ${formatMegabytes(2 * size)}.`);
+  await volume.write('second');
+  const leak = await findLeak(console, volume, first, second);
+  return { expands: refusal === undefined, leak };
+}
+
+/** Takes the volume from its holder while that still writes. Returns how the holder could corrupt it, if it could. */
+async function findLeak(console: ServicesSession['console'], volume: ScratchVolume, next: Holder, { host }: Holder) {
+  if (!(await volume.detachFor(next))) return `it let ${next.host} attach the volume while ${host} had it`;
+  console.printMessage(`The storage refused to attach it to ${next.host} as well, and detached it from ${host}.`);
+  if (await volume.tryWrite('late')) return `a write on ${host} succeeded after the detach`;
+  console.printMessage(`A write on ${host} failed after the detach.`);
+  await volume.move(next.host);
+  await volume.require('second');
+  if (await volume.has('late')) return `a write that failed on ${host} after the detach reached ${next.host}`;
+  console.printMessage(`Moved it to ${next.host}, which has the earlier writes and not the failed one.`);
+  return undefined;
+}

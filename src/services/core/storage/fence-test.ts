@@ -1,0 +1,85 @@
+/**
+ * The scheduler's part of `storage test`. The command deploys an app with a scratch volume, moves it and writes to it.
+ * The scheduler tries to take the volume from its holder, stores the result, and deletes an app that the command has left.
+ *
+ * Invariant: only the volume of the test app is attached twice, or detached from a connected agent that has it mounted.
+ */
+
+import type { TimerHandle } from '../../../base/timers.js';
+import type { ControllerCall, ControllerResult } from '../../../wire/csi-controller.js';
+import type { App } from '../../records/apps.js';
+import type { NetworkVolume } from '../../records/network-volumes.js';
+import { TEST_APP, TEST_APP_LIFETIME_MS } from '../../records/storage-classes.js';
+import { changeApps } from '../changes/changes.js';
+import type { AppChangeResult, ServicesChange } from '../protocol/protocol.js';
+import { recordNetworkVolume } from '../reservations/transitions.js';
+import { findNode } from '../state/network-groups.js';
+import type { ServicesState } from '../state/services-state.js';
+import type { ServicesContext } from '../step/context.js';
+import { hasSameSettings, recordTest } from './classes.js';
+
+type Request = Extract<ServicesChange, { readonly type: 'storage-test' }>;
+
+export function controlFenceTest(context: ServicesContext, request: Request, author?: string): AppChangeResult {
+  const { state } = context;
+  const [reservation] = findTestApp(state) ? state.reservations.of(TEST_APP.id) : [];
+  const [volume] = reservation?.networkVolumes ?? [];
+  const storageClass = volume && state.storageClasses.get(volume.className);
+  if (reservation === undefined || volume === undefined || storageClass === undefined)
+    return refuse('its app has no volume');
+  if (!hasSameSettings(storageClass, volume)) return refuse('the settings of the class have changed meanwhile');
+  if (request.action === 'record') {
+    if (request.fences && volume.fenceTest?.stage !== 'detached') return refuse('its volume has not been detached');
+    return recordTest(context, storageClass, request.fences, author);
+  }
+  const { fenceTest, nodeIds = [], plugin, step } = volume;
+  if (step !== 'held' || fenceTest !== undefined) return refuse(`its volume is ${fenceTest?.stage ?? step}`);
+  const nodeId = findNode(state.agents.get(request.agentId), plugin)?.nodeId;
+  if (nodeId === undefined || nodeIds.includes(nodeId)) return refuse('its second agent is not available');
+  const contested = { ...volume, nodeIds: [...nodeIds, nodeId], fenceTest: { stage: 'attaching' } } as const;
+  recordNetworkVolume(context, reservation, contested);
+  return { type: 'done' };
+}
+
+/** Returns the call of the volume's test: first an attach to the second node, and then the detach from the holder. */
+export function fenceTestCallOf(volume: NetworkVolume): ControllerCall | undefined {
+  const { fenceTest, fsType, nodeIds: [holder = '', second = ''] = [], plugin, provider } = volume;
+  const target = { plugin, providerId: provider?.id ?? '' };
+  if (fenceTest?.stage === 'detaching') return { type: 'detach', ...target, nodeId: holder };
+  if (fenceTest?.stage !== 'attaching') return undefined;
+  return { type: 'attach', ...target, nodeId: second, fsType, context: provider?.context };
+}
+
+/** Only a response counts as a refusal. Any other failure ends the test without a result. */
+export function afterFenceTestCall(volume: NetworkVolume, result: ControllerResult): NetworkVolume {
+  const isAttach = volume.fenceTest?.stage === 'attaching';
+  if (result.type === 'done') return { ...volume, fenceTest: { stage: isAttach ? 'attached-twice' : 'detached' } };
+  if (isAttach && result.type === 'rejected') return { ...volume, fenceTest: { stage: 'detaching' } };
+  return { ...volume, fenceTest: { stage: 'failed', error: result.message } };
+}
+
+/** Deletes the test app with its volume at the end of its lifetime. */
+export class TestAppExpiry {
+  #timer: TimerHandle | undefined;
+
+  review(context: ServicesContext): void {
+    const app = findTestApp(context.state);
+    if (app === undefined || this.#timer !== undefined) return;
+    const { version } = app;
+    this.#timer = context.after(Math.max(0, Date.parse(version) + TEST_APP_LIFETIME_MS - context.now.unixMs), () => {
+      this.#timer = undefined;
+      if (findTestApp(context.state)?.version !== version) return this.review(context);
+      context.outbox.log('warn', 'deleting the app of an interrupted storage test', { app: TEST_APP.id });
+      changeApps(context, { type: 'apps', apps: [{ id: TEST_APP.id, spec: null, basedOn: version }], force: true }, {});
+    });
+  }
+}
+
+function findTestApp({ apps }: ServicesState): App | undefined {
+  const app = apps.get(TEST_APP.id);
+  return app?.spec.labels[TEST_APP.label] === undefined || app.isDeleting ? undefined : app;
+}
+
+function refuse(cause: string): AppChangeResult {
+  return { type: 'refused', status: 409, message: `cannot continue the storage test: ${cause}. Run the test again` };
+}
