@@ -50,6 +50,7 @@ export const DEFAULT_TIERS = [
 
 const GO = ['golang-go', 'golang-github-mesos-mesos-go-dev', 'golang-github-gogo-protobuf-dev'];
 const DOCKER = ['root', 'docker.io', 'iproute2', 'iptables', 'busybox-static'];
+const NETWORK_DISKS = ['nbdkit', 'libnbd-bin', 'fuse3', 'xfsprogs'];
 const SERVERS = ['postgresql', 'redis-server', 'nginx', 'default-jdk-headless', 'python3-gunicorn'];
 const GUEST = ['qemu-system-x86', 'busybox-static', 'cpio', 'kmod', 'xz-utils'];
 
@@ -156,8 +157,20 @@ export const SYSTEM_TIERS = [
   },
   {
     name: 'storage',
-    summary: 'tasks and apps use network block devices through a CSI plugin that passes csi-sanity',
-    needs: ['root', 'iproute2', 'micromamba', 'nbdkit', 'libnbd-bin', 'fuse3', 'xfsprogs'],
+    summary: 'PostgreSQL keeps its commits on network block devices, through a CSI plugin that passes csi-sanity',
+    needs: [
+      'root',
+      'iproute2',
+      'nftables',
+      'busybox-static',
+      'procps',
+      'micromamba',
+      'restic',
+      ...NETWORK_DISKS,
+      ...SERVERS,
+    ],
+    conda: { 'minio-server': 2025 },
+    hasLongForm: true,
     installers: ['storage/install-csi.ts'],
     hasPrivateNetwork: true,
   },
@@ -235,9 +248,11 @@ export const SYSTEM_TIERS = [
       ...['root', 'iproute2', 'nftables', 'busybox-static', 'dnsmasq-base', 'curl', 'jq', 'procps', 'openssl'],
       ...['micromamba', 'restic', 'podman', 'docker-registry', 'prometheus', 'rsyslog', 'lxc', 'bind9-dnsutils'],
       ...['openmpi-bin', 'libopenmpi-dev', 'mpich', 'libmpich-dev', 'sqlite3', 'python3-cloudpickle', 'socat'],
+      ...NETWORK_DISKS,
       ...SERVERS,
     ],
     conda: { traefik: 3, 'minio-server': 2025, postgresql: 17 },
+    installers: ['storage/install-csi.ts'],
     hasPrivateNetwork: true,
   },
   {

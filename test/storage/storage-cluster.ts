@@ -2,13 +2,6 @@
  * Network storage for the simulated machines of a lab, and a secured cluster that uses it. The test process is the storage
  * host. It runs the disks' servers and one controller service, which every master reaches through a socket of its own.
  * Each agent runs its node service itself, so a power cut takes the plugin, the mounts and their page cache away.
- *
- * A guide needs only `provideNetworkStorage` and `PLUGIN_FLAGS`:
- *
- *   prepare: (lab) => provideNetworkStorage(lab, { a1: {}, a2: {} }),
- *   setup: cluster({ agents: ['a1', 'a2'], masterFlags: PLUGIN_FLAGS, agentFlags: PLUGIN_FLAGS }),
- *
- * After a `power-on`, it must run `start-csi-plugin` on that machine before the agent.
  */
 import { randomUUID } from 'node:crypto';
 import { chmodSync, mkdirSync, writeFileSync } from 'node:fs';
@@ -34,7 +27,7 @@ import {
 } from './provider.js';
 
 /** The flags of masters and agents. */
-export const PLUGIN_FLAGS = '--csi-plugin-config-dir /home/admin/csi';
+const PLUGIN_FLAGS = '--csi-plugin-config-dir /home/admin/csi';
 const SOCKET_DIR = '/run/csi-nbd';
 export const CONTROLLER_SOCKET = `${SOCKET_DIR}/controller.sock`;
 const NODE_SOCKET = `${SOCKET_DIR}/node.sock`;
@@ -56,14 +49,30 @@ const WAIT = { deadlineMs: 180_000, pollMs: 500 };
 /** The agents' machines by name, with the settings of their node services. */
 type Nodes = Readonly<Record<string, Pick<PluginOptions, 'maxVolumes' | 'zone'>>>;
 
-export interface NetworkStorage {
+interface NetworkStorage {
   readonly provider: Provider;
   readonly controller: Plugin;
 }
 
+/** The options of a guide that has the plugin on m1, a1 and a2. */
+export const STORAGE_GUIDE = {
+  prepare: async (lab: Lab) => void (await provideNetworkStorage(lab, { a1: {}, a2: {} })),
+  setup: cluster({
+    agents: ['a1', 'a2'],
+    masterFlags: `${PLUGIN_FLAGS} --agent-ping-timeout 4secs`,
+    agentFlags: PLUGIN_FLAGS,
+  }),
+};
+
 /** Returns the definition of the PostgreSQL app `db`. */
 export function databaseApp(size = '300M', keys: object = {}): object {
-  return { name: 'db', image: 'postgres:16', volumes: { [DATA_PATH]: { size, class: 'cloud' } }, ...DATABASE_KEYS, ...keys };
+  return {
+    name: 'db',
+    image: 'postgres:16',
+    volumes: { [DATA_PATH]: { size, class: 'cloud' } },
+    ...DATABASE_KEYS,
+    ...keys,
+  };
 }
 
 /** Returns the definition of an app that only holds a volume. */
@@ -73,7 +82,7 @@ export function idleApp(name: string, volume: object = {}, keys: object = {}): o
 }
 
 /** Starts the storage host, and the plugin on each machine. A machine may be both a node and a master. */
-export async function provideNetworkStorage(lab: Lab, nodes: Nodes, masters = [MASTER]): Promise<NetworkStorage> {
+async function provideNetworkStorage(lab: Lab, nodes: Nodes, masters = [MASTER]): Promise<NetworkStorage> {
   const provider = new Provider();
   lab.defer(() => provider.stop());
   chmodSync(provider.dir, 0o755);
@@ -220,7 +229,8 @@ export class StorageCluster {
   async testClass(name: string): Promise<Json> {
     const before: string[] = this.provider.disks.list();
     const result = await this.json(`storage test ${name}`);
-    for (const { volumeId } of this.provider.disks.history()) if (!before.includes(volumeId)) this.#scratchIds.add(volumeId);
+    for (const { volumeId } of this.provider.disks.history())
+      if (!before.includes(volumeId)) this.#scratchIds.add(volumeId);
     await this.expectVolumes(before);
     return result;
   }
@@ -445,7 +455,9 @@ $ mesoctl master start --name ${MASTER} --ip ${ip} --security-file cluster.pem $
   }
 
   #logs(): string {
-    const plugins = this.provider.plugins.map((plugin) => `--- plugin of ${plugin.nodeId}\n${plugin.log().slice(-2500)}`);
+    const plugins = this.provider.plugins.map(
+      (plugin) => `--- plugin of ${plugin.nodeId}\n${plugin.log().slice(-2500)}`,
+    );
     return [this.lab.logs(), ...plugins].join('\n');
   }
 }

@@ -58,10 +58,40 @@ it.each([
   [{ fs: 'xfs -f' }, 'name of a file system'],
   [{ parameters: { 'a b': '' } }, 'name of a parameter'],
   [{ parameters: { a: 'x'.repeat(4084) } }, '4097 bytes'],
-  [{ typo: true }, 'typo'],
+  [{ test: { fences: true } }, 'test'],
 ])('rejects the invalid setting %#', async (settings, text) => {
   expect(await (await start()).set(settings)).toMatchObject({ status: 422, text: expect.stringContaining(text) });
 });
+
+/** Returns a port whose class has a test with this result. */
+async function startTested(fences: boolean) {
+  const port = await start();
+  const storageClass = { ...port.stored(), test: { at: 1, fences } };
+  await port.dispatcher.submitChange({ type: 'storage-class', name: 'cloud', storageClass }, {});
+  return port;
+}
+
+it('allows automatic failover only after a test of the same settings has found fencing', async () => {
+  const refused = { status: 409, text: expect.stringContaining('mesoctl storage test') };
+  expect(await (await start()).set({ failover: 'auto' })).toMatchObject(refused);
+  expect(await (await startTested(false)).set({ failover: 'auto' })).toMatchObject(refused);
+  const { set } = await startTested(true);
+  expect(await set({ ...CLOUD, name: 'new', failover: 'auto' })).toMatchObject(refused);
+  expect(await set({ failover: 'auto', fs: 'ext4' })).toMatchObject(refused);
+  for (const failover of ['auto', 'manual'])
+    expect((await set({ failover })).json.storage_class).toMatchObject({ failover, test: { fences: true } });
+});
+
+it.each([{ plugin: 'other' }, { parameters: { type: 'hdd' } }, { fs: 'ext4' }])(
+  'the change %j discards the test, and resets the failover',
+  async (settings) => {
+    const { set, stored } = await startTested(true);
+    await set({ failover: 'auto' });
+    expect((await set(CLOUD)).json).toMatchObject({ storage_class: { failover: 'auto' }, warnings: [] });
+    expect((await set(settings)).json.warnings).toEqual([{ message: expect.stringContaining('manual again') }]);
+    expect([stored().failsOver, stored().test]).toEqual([undefined, undefined]);
+  },
+);
 
 it('does not apply a change that was computed from an outdated class', async () => {
   const { dispatcher, stored } = await start();
