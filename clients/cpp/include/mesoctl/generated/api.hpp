@@ -2068,6 +2068,12 @@ struct RunPage {
   static RunPage from_json(const Json& json);
 };
 
+/// Whether the volumes of an unreachable agent move without an operator. `auto` needs a test that fences.
+struct SetStorageClassRequestFailover {
+  static constexpr auto kManual = "manual";
+  static constexpr auto kAuto = "auto";
+};
+
 struct SetStorageClassRequest {
   /// The name of the class.
   std::string name{};
@@ -2079,9 +2085,28 @@ struct SetStorageClassRequest {
   Box<std::vector<std::string>> remove_parameters{};
   /// The file system of new volumes. A new class defaults to `xfs`.
   std::optional<std::string> fs{};
+  /// Whether the volumes of an unreachable agent move without an operator. `auto` needs a test that fences. See SetStorageClassRequestFailover.
+  std::optional<std::string> failover{};
   Json extra{};  ///< The fields that this release does not know.
   [[nodiscard]] Json to_json() const;
   static SetStorageClassRequest from_json(const Json& json);
+};
+
+/// Whether the volumes of an unreachable agent move without an operator. `auto` needs a test that fences.
+struct StorageClassFailover {
+  static constexpr auto kManual = "manual";
+  static constexpr auto kAuto = "auto";
+};
+
+/// The last test of the current plugin, parameters and file system.
+struct StorageTest {
+  /// When the test ended.
+  std::string time{};
+  /// Whether the storage cut off a machine that was still writing.
+  bool fences{};
+  Json extra{};  ///< The fields that this release does not know.
+  [[nodiscard]] Json to_json() const;
+  static StorageTest from_json(const Json& json);
 };
 
 /// A team's use of a storage class.
@@ -2113,6 +2138,9 @@ struct StorageClass {
   double size_mb{};
   /// The teams that use or may use it, as far as the caller may see them.
   std::vector<TeamStorage> teams{};
+  /// Whether the volumes of an unreachable agent move without an operator. `auto` needs a test that fences. See StorageClassFailover.
+  std::string failover{};
+  Box<StorageTest> test{};
   Json extra{};  ///< The fields that this release does not know.
   [[nodiscard]] Json to_json() const;
   static StorageClass from_json(const Json& json);

@@ -1508,6 +1508,9 @@ class RunPage(TypedDict):
     next: NotRequired[str]
     """The `after` of the next page. Absent on the last page. A page may be short although more follow."""
 
+SetStorageClassRequestFailover: TypeAlias = Literal["manual", "auto"]
+"""Whether the volumes of an unreachable agent move without an operator. `auto` needs a test that fences."""
+
 class SetStorageClassRequest(TypedDict):
     name: str
     """The name of the class."""
@@ -1519,6 +1522,18 @@ class SetStorageClassRequest(TypedDict):
     """The names of the parameters to remove."""
     fs: NotRequired[str]
     """The file system of new volumes. A new class defaults to `xfs`."""
+    failover: NotRequired[SetStorageClassRequestFailover]
+    """Whether the volumes of an unreachable agent move without an operator. `auto` needs a test that fences."""
+
+StorageClassFailover: TypeAlias = Literal["manual", "auto"]
+"""Whether the volumes of an unreachable agent move without an operator. `auto` needs a test that fences."""
+
+class StorageTest(TypedDict):
+    """The last test of the current plugin, parameters and file system."""
+    time: str
+    """When the test ended."""
+    fences: bool
+    """Whether the storage cut off a machine that was still writing."""
 
 class TeamStorage(TypedDict):
     """A team's use of a storage class."""
@@ -1539,6 +1554,9 @@ class StorageClass(TypedDict):
     """What the plugin gets for each new volume. Only administrators see it."""
     fs: str
     """The file system of new volumes."""
+    failover: StorageClassFailover
+    """Whether the volumes of an unreachable agent move without an operator. `auto` needs a test that fences."""
+    test: NotRequired[StorageTest]
     volumes: int
     """The number of its volumes in the roles that the caller may see."""
     size_mb: float

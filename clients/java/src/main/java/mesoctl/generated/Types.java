@@ -3008,6 +3008,14 @@ public final class Types {
     public String next() { return readField("next", STRING); }
   }
 
+  /** Whether the volumes of an unreachable agent move without an operator. <code>auto</code> needs a test that fences. */
+  public enum SetStorageClassRequestFailover implements JsonEnum {
+    MANUAL("manual"), AUTO("auto"), UNRECOGNIZED(null);
+    private final String text;
+    SetStorageClassRequestFailover(String text) { this.text = text; }
+    @Override public String text() { return text; }
+  }
+
   public static final class SetStorageClassRequest extends JsonObject {
     public SetStorageClassRequest() { }
     public SetStorageClassRequest(ObjectNode json) { super(json); }
@@ -3035,6 +3043,29 @@ public final class Types {
     public String fs() { return readField("fs", STRING); }
     /** The file system of new volumes. A new class defaults to <code>xfs</code>. */
     public SetStorageClassRequest fs(String value) { set("fs", value); return this; }
+    /** Whether the volumes of an unreachable agent move without an operator. <code>auto</code> needs a test that fences. */
+    public SetStorageClassRequestFailover failover() { return readField("failover", enumOf(SetStorageClassRequestFailover.UNRECOGNIZED)); }
+    public String failoverAsString() { return readField("failover", STRING); }
+    /** Whether the volumes of an unreachable agent move without an operator. <code>auto</code> needs a test that fences. */
+    public SetStorageClassRequest failover(SetStorageClassRequestFailover value) { set("failover", value); return this; }
+  }
+
+  /** Whether the volumes of an unreachable agent move without an operator. <code>auto</code> needs a test that fences. */
+  public enum StorageClassFailover implements JsonEnum {
+    MANUAL("manual"), AUTO("auto"), UNRECOGNIZED(null);
+    private final String text;
+    StorageClassFailover(String text) { this.text = text; }
+    @Override public String text() { return text; }
+  }
+
+  /** The last test of the current plugin, parameters and file system. */
+  public static final class StorageTest extends JsonObject {
+    public StorageTest() { }
+    public StorageTest(ObjectNode json) { super(json); }
+    /** When the test ended. */
+    public String time() { return readField("time", STRING); }
+    /** Whether the storage cut off a machine that was still writing. */
+    public boolean fences() { return readField("fences", BOOLEAN); }
   }
 
   /** A team's use of a storage class. */
@@ -3061,6 +3092,10 @@ public final class Types {
     public Map<String, String> parameters() { return readField("parameters", mapOf(STRING)); }
     /** The file system of new volumes. */
     public String fs() { return readField("fs", STRING); }
+    /** Whether the volumes of an unreachable agent move without an operator. <code>auto</code> needs a test that fences. */
+    public StorageClassFailover failover() { return readField("failover", enumOf(StorageClassFailover.UNRECOGNIZED)); }
+    public String failoverAsString() { return readField("failover", STRING); }
+    public StorageTest test() { return readField("test", objectOf(StorageTest::new)); }
     /** The number of its volumes in the roles that the caller may see. */
     public long volumes() { return readField("volumes", LONG); }
     /** The total size of those volumes, in MB. */
