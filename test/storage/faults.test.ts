@@ -72,7 +72,9 @@ step('a team exceeds neither its classes nor its limit, and cannot adopt a volum
   ] as const)
     expect((await cluster.attempt(command, ann)).stderr.replace(/\s+/g, ' '), command).toContain(error);
   await cluster.run('app scale shop/first 0', ann);
-  expect(await cluster.attempt('volume adopt shop/first --id other --yes', ann)).toMatchObject({ status: 4 });
+  expect(await cluster.attempt('volume adopt shop/first --id other --confirm shop/first', ann)).toMatchObject({
+    status: 4,
+  });
   expect(cluster.calls()).toEqual(calls);
   await cluster.run('app delete shop/first --yes', ann);
   await cluster.expectNothingLeft();
@@ -183,7 +185,8 @@ describe('kill -9 leaves one volume and one attachment', () => {
   }
 
   const deployScratch = () => cluster.run(`${cluster.deployment(idleApp('scratch', {}, on('a1')))} --detach`);
-  const untilScratchIsGone = () => cluster.until('the app is gone', async () => !(await cluster.run('app list')).includes('scratch'));
+  const untilScratchIsGone = () =>
+    cluster.until('the app is gone', async () => !(await cluster.run('app list')).includes('scratch'));
 
   const OPERATIONS: Record<keyof typeof METHODS, (arm: Arm) => Promise<void>> = {
     async creation(arm) {

@@ -34,7 +34,7 @@ describe('an app', () => {
       publish_context: { url: cluster.provider.disks.attachmentOf(id).url },
     });
     expect(await cluster.json('volume list')).toMatchObject([
-      { hostname: holder, size_mb: 1024, class: 'cloud', provider_id: id },
+      { hostname: holder, size_mb: 1024, storage: { class: 'cloud', provider_id: id } },
     ]);
     await cluster.expectNoLoss();
   });
@@ -103,7 +103,7 @@ describe('an app', () => {
     const former = id;
     id = 'copy';
     disks.create(id, disks.sizeOf(former), disks.settingsOf(former));
-    expect(await cluster.attempt(`volume adopt db --id ${id} --yes`)).toMatchObject({ status: 6 });
+    expect(await cluster.attempt(`volume adopt db --id ${id} --confirm db`)).toMatchObject({ status: 6 });
     await cluster.run('app scale db 0');
     const [holder, path] = [await cluster.holderOf(former), cluster.mountPointOf(former)];
     await cluster.lab.run(`${holder}# fsfreeze --freeze ${path}`);
@@ -111,11 +111,11 @@ describe('an app', () => {
       cluster.lab.run(`${holder}# fsfreeze --unfreeze ${path}`),
     );
 
-    await cluster.run(`volume adopt db --id ${id} --yes`);
+    await cluster.run(`volume adopt db --id ${id} --confirm db`);
     await cluster.run('app scale db 1');
     await cluster.client.progress(await cluster.holderOf(id));
     await cluster.expectNoLoss();
-    expect(await cluster.json('volume list')).toMatchObject([{ provider_id: id }]);
+    expect(await cluster.json('volume list')).toMatchObject([{ storage: { provider_id: id } }]);
     await cluster.until('the former volume is detached', () => disks.attachmentOf(former) === undefined);
     expect(disks.list().sort()).toEqual([id, former].sort());
     await disks.delete(former);
@@ -128,7 +128,9 @@ describe('an app', () => {
     await restore();
     await cluster.until('the restored cluster has found the volume', async () => {
       const volumes = await cluster.json('volume list');
-      expect(volumes, JSON.stringify(volumes)).toMatchObject([{ hostname: holder, provider_id: id, state: 'in-use' }]);
+      expect(volumes, JSON.stringify(volumes)).toMatchObject([
+        { hostname: holder, storage: { provider_id: id }, state: 'in-use' },
+      ]);
       return true;
     });
     // Only a volume that is no longer held back can start a new task.

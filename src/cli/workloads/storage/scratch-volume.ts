@@ -94,8 +94,8 @@ export class ScratchVolume {
     if (this.#version === null) return;
     const { console, services } = this.session;
     await send(this.session, (signal) => services.native.delete({ kind: 'app', name: NAME }, signal));
-    console.printMessage('Deleting the volume.');
     await this.#poll('delete the volume', async () => ((await this.#storage()) ? undefined : true), null);
+    console.printMessage('Deleted the scratch volume.');
   }
 
   /** Deploys the app, and waits until its new task runs. */
@@ -125,7 +125,7 @@ export class ScratchVolume {
       const isProgressing = ['starting', 'stabilizing', 'stopping'].includes(verdict.code);
       blockedAtMs = isProgressing ? undefined : (blockedAtMs ?? performance.now());
       if (verdict.state !== 'failed' && performance.now() - (blockedAtMs ?? Infinity) < OBSTACLE_MS) return undefined;
-      throw this.#error(operation, `${verdict.message} ${verdict.advice ?? ''}`.trim());
+      throw this.#error(operation, (await this.#storage())?.failure?.message ?? verdict.message);
     });
   }
 

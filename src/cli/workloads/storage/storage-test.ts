@@ -34,18 +34,14 @@ export function testStorageClass(name: string, flags: TestFlags): Promise<number
     await callStorageRoute(session, (signal) => services.storageClass(name, signal));
     const interrupts = new InterruptSignalListener(1);
     const volume = new ScratchVolume(session, name, interrupts.stage(0));
+    let findings: Findings;
     try {
-      const { expands, leak } = await tryVolume(session, volume, size);
-      const fences = leak === undefined;
-      await send(session, (signal) => services.controlStorageTest({ action: 'record', fences }, signal));
-      const result = fences
-        ? `Storage class ${name} fences. To let its volumes leave a failed machine by themselves, run: ${sh`mesoctl storage set ${name} --failover auto`}\n`
-        : `Storage class ${name} does not fence: ${leak}. Its volumes leave a failed machine only after "mesoctl agent gone --powered-off".\n`;
-      const json = { name, fences, reason: leak ?? null, expands };
-      await console.print(flags.json ? await formatJsonOrYaml('json', json) : result);
-      return 0;
+      findings = await tryVolume(session, volume, size);
+      const request = { action: 'record', fences: findings.leak === undefined } as const;
+      await send(session, (signal) => services.controlStorageTest(request, signal));
     } catch (error) {
       if (interrupts.first === undefined) throw error;
+      console.printMessage('Interrupted. Deleting the scratch volume; press Ctrl-C again to stop waiting for that.');
       return 128 + interrupts.first.signal;
     } finally {
       // A failed deletion must hide neither the result nor an earlier error.
@@ -54,7 +50,17 @@ export function testStorageClass(name: string, flags: TestFlags): Promise<number
       });
       interrupts.close();
     }
+    const { expands, leak } = findings;
+    const json = { name, fences: leak === undefined, reason: leak ?? null, expands };
+    await console.print(flags.json ? await formatJsonOrYaml('json', json) : formatResult(name, leak));
+    return 0;
   });
+}
+
+function formatResult(name: string, leak: string | undefined): string {
+  return leak === undefined
+    ? `Storage class ${name} fences, so it can have automatic failover: ${sh`mesoctl storage set ${name} --failover auto`}\n`
+    : `Storage class ${name} does not fence: ${leak}. Its volumes leave a failed machine only after "mesoctl agent gone --powered-off".\n`;
 }
 
 async function tryVolume({ console }: ServicesSession, volume: ScratchVolume, size: number): Promise<Findings> {
