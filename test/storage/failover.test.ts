@@ -33,11 +33,14 @@ step('a class gets automatic failover only after its test has found that it fenc
   await cluster.run('storage set cloud --failover auto');
 });
 
-step('the test of a class whose detach leaves the writer connected says so, and automatic failover is refused', async () => {
-  await cluster.setClass('share', { fences: 'false' });
-  expect(await cluster.testClass('share')).toMatchObject({ fences: false });
-  await expectAutoRefused('share');
-});
+step(
+  'the test of a class whose detach leaves the writer connected says so, and automatic failover is refused',
+  async () => {
+    await cluster.setClass('share', { fences: 'false' });
+    expect(await cluster.testClass('share')).toMatchObject({ fences: false });
+    await expectAutoRefused('share');
+  },
+);
 
 step('a database that is partitioned from the masters gets errors, and continues on the other agent', async () => {
   const { client } = cluster;
@@ -58,20 +61,23 @@ step('a database that is partitioned from the masters gets errors, and continues
   await cluster.expectNoLoss([fenced]);
 });
 
-step('after the partition heals, the volume moves back without its stale mount, and its file system is clean', async () => {
-  cluster.heal(fenced);
-  const whileDetached = cluster.hang('ControllerPublishVolume');
-  const check = async () => {
-    expect(cluster.provider.connectedDisks()).toEqual([]);
-    const args = ['-n', '-f', cluster.provider.disks.imageOf(id)];
-    const { all, exitCode } = await execa('xfs_repair', args, { all: true, reject: false });
-    expect(exitCode, all).toBe(0);
-  };
-  expect(await cluster.move(id, () => whileDetached(check))).toBe(fenced);
-  await cluster.client.progress(fenced);
-  await cluster.expectNoLoss([fenced]);
-  await cluster.expectVolumes([id]);
-});
+step(
+  'after the partition heals, the volume moves back without its stale mount, and its file system is clean',
+  async () => {
+    cluster.heal(fenced);
+    const whileDetached = cluster.hang('ControllerPublishVolume');
+    const check = async () => {
+      expect(cluster.provider.connectedDisks()).toEqual([]);
+      const args = ['-n', '-f', cluster.provider.disks.imageOf(id)];
+      const { all, exitCode } = await execa('xfs_repair', args, { all: true, reject: false });
+      expect(exitCode, all).toBe(0);
+    };
+    expect(await cluster.move(id, () => whileDetached(check))).toBe(fenced);
+    await cluster.client.progress(fenced);
+    await cluster.expectNoLoss([fenced]);
+    await cluster.expectVolumes([id]);
+  },
+);
 
 step('after a power cut, the database answers on the other agent with every commit', async () => {
   const lost = await cluster.holderOf(id);

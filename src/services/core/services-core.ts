@@ -47,6 +47,7 @@ export class ServicesCore implements Core<ServicesEvent, ServicesEffect> {
   readonly #context: ServicesContext;
   readonly #scopes: ScopeTracker;
   readonly #releases: ReleaseRunner;
+  readonly #testApp = new TestAppExpiry();
   readonly #stepBudget: number;
   #hasMore = false;
 
@@ -82,6 +83,7 @@ export class ServicesCore implements Core<ServicesEvent, ServicesEffect> {
     // Reconcile again if a release advanced, so that the services that it starts are placed in this step.
     if (this.#releases.run()) hasApps = reconcileChangedApps(context, this.#stepBudget);
     context.volumes.run(context);
+    this.#testApp.review(context);
     this.#scopes.run();
     // Send the roles first: the masters must know a new role before the offer manager sends REVIVE for it.
     this.#sendRoles();

@@ -17,5 +17,3 @@ export interface StorageClass {
 
 /** The app that holds the scratch volume of `storage test`. It has the label, so that no other app is taken for it. */
 export const TEST_APP = { id: '/mesoctl-storage-test', label: 'mesoctl.storage-test' } as const;
-/** The scheduler deletes that app this long after its last change, in case the command has died. */
-export const TEST_APP_LIFETIME_MS = 30 * 60_000;

@@ -37,7 +37,9 @@ export function createControllerService(disks) {
 
   return {
     controllerGetCapabilities: () => ({
-      capabilities: ['CREATE_DELETE_VOLUME', 'PUBLISH_UNPUBLISH_VOLUME', 'EXPAND_VOLUME'].map((type) => ({ rpc: { type } })),
+      capabilities: ['CREATE_DELETE_VOLUME', 'PUBLISH_UNPUBLISH_VOLUME', 'EXPAND_VOLUME'].map((type) => ({
+        rpc: { type },
+      })),
     }),
 
     createVolume(request) {
@@ -54,7 +56,8 @@ export function createControllerService(disks) {
       if (bytes < required || bytes > limit)
         throw new StatusError(existing ? 'ALREADY_EXISTS' : 'OUT_OF_RANGE', `${bytes} bytes are outside the range`);
       if (existing === undefined) disks.create(id, bytes, { zone, fences: request.parameters.fences !== 'false' });
-      else if (disks.settingsOf(id).zone !== zone) throw new StatusError('ALREADY_EXISTS', 'the disk is in another zone');
+      else if (disks.settingsOf(id).zone !== zone)
+        throw new StatusError('ALREADY_EXISTS', 'the disk is in another zone');
       const context = { volume_context: request.parameters, accessible_topology: [topologyOf(zone)] };
       return { volume: { volume_id: id, capacity_bytes: bytes, ...context } };
     },

@@ -47,7 +47,9 @@ export function createNodeService(disks, { hasStaging, maxVolumes, nodeId, zone 
       throw new StatusError('FAILED_PRECONDITION', `the disk ${id} is not attached to ${nodeId}`);
     const file = pathOf(id, 'nbd');
     writeFileSync(file, '');
-    const source = mountsEmptyDisk ? ['--command', 'nbdkit', '-s', 'memory', String(disks.sizeOf(id))] : [attachment.url];
+    const source = mountsEmptyDisk
+      ? ['--command', 'nbdkit', '-s', 'memory', String(disks.sizeOf(id))]
+      : [attachment.url];
     await startServer('nbdfuse', [file, ...source], pathOf(id, 'pid'));
     let device;
     try {
@@ -106,7 +108,9 @@ export function createNodeService(disks, { hasStaging, maxVolumes, nodeId, zone 
     ...(hasStaging ? staging : {}),
     nodeGetInfo: () => ({ node_id: nodeId, max_volumes_per_node: maxVolumes, accessible_topology: topologyOf(zone) }),
     nodeGetCapabilities: () => ({
-      capabilities: ['EXPAND_VOLUME', ...(hasStaging ? ['STAGE_UNSTAGE_VOLUME'] : [])].map((type) => ({ rpc: { type } })),
+      capabilities: ['EXPAND_VOLUME', ...(hasStaging ? ['STAGE_UNSTAGE_VOLUME'] : [])].map((type) => ({
+        rpc: { type },
+      })),
     }),
 
     async nodeExpandVolume(request) {

@@ -1,5 +1,5 @@
 /**
- * Every change of a reservation's record. No other file writes one. `state/reservation-states.ts` explains the states.
+ * Every change of a reservation's record. No other folder writes one. `state/reservation-states.ts` explains the states.
  *
  * presence   (new) ── recordLaunch, beginImport, recordCreateRequest ──> creating
  *
@@ -24,7 +24,7 @@
  * loss       none ── recordIdentities ──> open ── recordIdentities ──> accepted       (for each volume)
  *            open or accepted ── recordIdentities, recordImport ──> none
  *
- * `core/storage/DESIGN.md` draws the steps of a network volume, and of a move.
+ * `network-transitions.ts` has the changes of network volumes, and of their moves.
  *
  * A transition asserts only the states by which its callers select the record, and accepts any value of the others. An
  * unusual stored combination therefore cannot fail an assertion. Only a caller without that test can.
@@ -36,12 +36,11 @@
 import { assert, assertPresent } from '../../../base/assert.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
 import type { DataVersion } from '../../../wire/volume-transfer.js';
-import { constraintValuesOf } from '../../placement/field-value.js';
 import { declareOwnVolumes, type VolumeDeclaration } from '../../placement/reserved-resources.js';
 import type { SchedulerAgent } from '../../placement/scheduler-agent.js';
 import { formatInstanceId, uuidOf } from '../../records/instance-id.js';
 import type { Instance, InstancePlacement } from '../../records/instances.js';
-import { findNetworkHold, type NetworkVolume } from '../../records/network-volumes.js';
+import type { NetworkVolume } from '../../records/network-volumes.js';
 import {
   dataVersionOf,
   type KnownIdentity,
@@ -440,86 +439,23 @@ function putUnrestored(context: ServicesContext, reservation: Reservation, names
   requestNewOffers(context, reservation.appId);
 }
 
-/* ---------------------------------------------------------------- network volumes */
-
 /** Builds the records of volumes that the provider has yet to create. Returns undefined if there are none. */
 export function newNetworkVolumes({ options, state }: ServicesContext, declarations: readonly VolumeDeclaration[]) {
-  const { restoreCount } = state.restoreRecord.toVerifiedFields();
   const volumes = declarations.flatMap((declaration): NetworkVolume | [] => {
     const { fsType = '', parameters = {}, plugin } = state.storageClasses.get(declaration.className) ?? {};
     if (plugin === undefined) return [];
     const providerName = `mesoctl-${options.uuid()}`;
-    return { ...declaration, fsType, parameters, plugin, providerName, restoreCount, step: 'free' };
+    return {
+      ...declaration,
+      fsType,
+      parameters,
+      plugin,
+      providerName,
+      step: 'free',
+      ...state.restoreRecord.toVerifiedFields(),
+    };
   });
   return volumes.length > 0 ? volumes : undefined;
-}
-
-/** Stores the volumes or the move, if they have changed. A shared volume has the size that its provider has granted. */
-export function recordNetworkState(
-  context: ServicesContext,
-  before: Reservation,
-  change: Pick<Reservation, 'move' | 'networkVolumes'>,
-): void {
-  const { move, networkVolumes: volumes = [] } = { ...before, ...change };
-  const networkVolumes = volumes.length > 0 ? volumes : undefined;
-  if (isDeepEqual([before.move, before.networkVolumes], [move, networkVolumes])) return;
-  const [first] = volumes;
-  const isGranted = before.size !== undefined && first?.step === 'held';
-  const size = isGranted ? Math.min(first.size, first.provider?.size ?? 0) : before.size;
-  const mayBeSplit = presenceOf(before) === 'created' || before.mayBeSplit;
-  const reservation = { ...before, move, networkVolumes, size, mayBeSplit };
-  put(context, reservation);
-  if (findNetworkHold(before) !== findNetworkHold(reservation)) requestNewOffers(context, before.appId);
-  if (needsUnreserve(before) && (networkVolumes ?? move) === undefined)
-    context.volumes.scheduleReconciliation(context, 0);
-}
-
-export function recordNetworkVolume(context: ServicesContext, reservation: Reservation, volume: NetworkVolume): void {
-  const networkVolumes = reservation.networkVolumes?.map((one) => (one.id === volume.id ? volume : one));
-  recordNetworkState(context, reservation, { networkVolumes });
-}
-
-/** Removes a volume that its provider has deleted, or that is not this reservation's to delete. */
-export function forgetNetworkVolume(context: ServicesContext, reservation: Reservation, { id }: NetworkVolume): void {
-  const networkVolumes = reservation.networkVolumes?.filter((one) => one.id !== id);
-  recordNetworkState(context, reservation, { networkVolumes });
-}
-
-/** Replaces a detached volume by its successor, and forgets what was known about its data. */
-export function recordAdoption(context: ServicesContext, reservation: Reservation, volume: NetworkVolume): void {
-  const { className, epoch, fsType, id, name, nextEpoch, parameters, plugin, providerName, restoreCount, size } =
-    volume;
-  const settings = {
-    className,
-    epoch,
-    fsType,
-    id,
-    name,
-    nextEpoch,
-    parameters,
-    plugin,
-    providerName,
-    restoreCount,
-    size,
-  };
-  const adopted = { ...settings, step: 'free', provider: volume.successor, isAdopted: true } as const;
-  put(context, {
-    ...reservation,
-    data: { id: context.options.uuid(), generation: Math.floor(context.now.unixMs) },
-    identities: reservation.identities?.filter((one) => one.id !== id),
-    isBlank: undefined,
-    networkVolumes: reservation.networkVolumes?.map((one) => (one.id === id ? adopted : one)),
-  });
-}
-
-/** Gives a reservation without local data its new agent, and ends its move. */
-export function recordArrival(context: ServicesContext, reservation: Reservation, agent: SchedulerAgent): void {
-  const { host, id: agentId, region, zone } = agent;
-  const values = constraintValuesOf(agent, Object.keys(reservation.place.values));
-  const place = { ...reservation.place, agentId, host, region, zone, values };
-  context.volumes.resizer.forget(context, reservation.instanceId);
-  put(context, { ...reservation, place, move: undefined, mayBeSplit: true });
-  requestNewOffers(context, reservation.appId);
 }
 
 /* ---------------------------------------------------------------- changes within a state */
@@ -600,7 +536,8 @@ function assertState(reservation: Reservation, allowed: StartingStates): void {
   );
 }
 
-function put(context: ServicesContext, reservation: Reservation): void {
+/** Only the transitions of this folder may call it. */
+export function put(context: ServicesContext, reservation: Reservation): void {
   const { state, volumes } = context;
   const before = state.reservations.get(reservation.instanceId);
   if (before === undefined) state.countRole(reservation.role, 1);

@@ -11,7 +11,7 @@ import type { ControllerCall, ControllerResult } from '../../../wire/csi-control
 import { type NetworkVolume, withFailure, withoutFailure } from '../../records/network-volumes.js';
 import type { Reservation } from '../../records/reservations.js';
 import type { ServicesEvent } from '../protocol/protocol.js';
-import { forgetNetworkVolume, recordNetworkVolume } from '../reservations/transitions.js';
+import { forgetNetworkVolume, recordNetworkVolume } from '../reservations/network-transitions.js';
 import type { ServicesContext } from '../step/context.js';
 import { retryDelayMs } from '../volumes/operation-attempts.js';
 import { afterFenceTestCall, fenceTestCallOf } from './fence-test.js';

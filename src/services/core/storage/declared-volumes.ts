@@ -4,7 +4,8 @@ import { declareOwnVolumes, type VolumeDeclaration } from '../../placement/reser
 import type { NetworkVolume } from '../../records/network-volumes.js';
 import { type Reservation, sharedVolumeIn } from '../../records/reservations.js';
 import { volumeClassOf } from '../../spec/network-volumes.js';
-import { newNetworkVolumes, recordNetworkState } from '../reservations/transitions.js';
+import { recordNetworkState } from '../reservations/network-transitions.js';
+import { newNetworkVolumes } from '../reservations/transitions.js';
 import { declaredSetOf, listLocalVolumes, specsOn, targetSpecOf } from '../state/network-groups.js';
 import { hasUnfinishedImport, presenceOf, reservationUseOf } from '../state/reservation-states.js';
 import type { ServicesState } from '../state/services-state.js';

@@ -1,18 +1,16 @@
 /**
  * The scheduler's part of `storage test`. The command deploys an app with a scratch volume, moves it and writes to it.
- * The scheduler tries to take the volume from its holder, stores the result, and deletes an app that the command has left.
+ * The scheduler tries to take the volume from its holder, and stores the result.
  *
  * Invariant: only the volume of the test app is attached twice, or detached from a connected agent that has it mounted.
  */
 
-import type { TimerHandle } from '../../../base/timers.js';
 import type { ControllerCall, ControllerResult } from '../../../wire/csi-controller.js';
 import type { App } from '../../records/apps.js';
 import type { NetworkVolume } from '../../records/network-volumes.js';
-import { TEST_APP, TEST_APP_LIFETIME_MS } from '../../records/storage-classes.js';
-import { changeApps } from '../changes/changes.js';
+import { TEST_APP } from '../../records/storage-classes.js';
 import type { AppChangeResult, ServicesChange } from '../protocol/protocol.js';
-import { recordNetworkVolume } from '../reservations/transitions.js';
+import { recordNetworkVolume } from '../reservations/network-transitions.js';
 import { findNode } from '../state/network-groups.js';
 import type { ServicesState } from '../state/services-state.js';
 import type { ServicesContext } from '../step/context.js';
@@ -58,24 +56,7 @@ export function afterFenceTestCall(volume: NetworkVolume, result: ControllerResu
   return { ...volume, fenceTest: { stage: 'failed', error: result.message } };
 }
 
-/** Deletes the test app with its volume at the end of its lifetime. */
-export class TestAppExpiry {
-  #timer: TimerHandle | undefined;
-
-  review(context: ServicesContext): void {
-    const app = findTestApp(context.state);
-    if (app === undefined || this.#timer !== undefined) return;
-    const { version } = app;
-    this.#timer = context.after(Math.max(0, Date.parse(version) + TEST_APP_LIFETIME_MS - context.now.unixMs), () => {
-      this.#timer = undefined;
-      if (findTestApp(context.state)?.version !== version) return this.review(context);
-      context.outbox.log('warn', 'deleting the app of an interrupted storage test', { app: TEST_APP.id });
-      changeApps(context, { type: 'apps', apps: [{ id: TEST_APP.id, spec: null, basedOn: version }], force: true }, {});
-    });
-  }
-}
-
-function findTestApp({ apps }: ServicesState): App | undefined {
+export function findTestApp({ apps }: ServicesState): App | undefined {
   const app = apps.get(TEST_APP.id);
   return app?.spec.labels[TEST_APP.label] === undefined || app.isDeleting ? undefined : app;
 }

@@ -9,7 +9,7 @@ import type { Instance } from '../../records/instances.js';
 import { mayBeMounted, type NetworkVolume, withFailure } from '../../records/network-volumes.js';
 import type { Reservation } from '../../records/reservations.js';
 import { removeInstance, requeueInstance } from '../instances/instances.js';
-import { recordArrival, recordNetworkVolume } from '../reservations/transitions.js';
+import { recordArrival, recordNetworkVolume } from '../reservations/network-transitions.js';
 import { areAgentsReturning } from '../restore/restored-reservations.js';
 import { findNode, groupOf, listLocalVolumes } from '../state/network-groups.js';
 import type { ServicesContext } from '../step/context.js';

@@ -12,7 +12,7 @@ import type { SchedulerAgent } from '../../placement/scheduler-agent.js';
 import type { MoveCause, MoveObstacle, ReservationMove } from '../../records/network-volumes.js';
 import { type Reservation, targetAgentIdOf } from '../../records/reservations.js';
 import { priorityOf } from '../../spec/priority.js';
-import { recordArrival, recordNetworkState } from '../reservations/transitions.js';
+import { recordArrival, recordNetworkState } from '../reservations/network-transitions.js';
 import { findLocalData, groupOf, specsOn } from '../state/network-groups.js';
 import { isInventoryConfirmed } from '../state/reservation-inventory.js';
 import type { ServicesState } from '../state/services-state.js';

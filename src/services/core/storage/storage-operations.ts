@@ -16,8 +16,8 @@ import {
 import { takeShortfall } from '../../placement/resize-operations.js';
 import type { NetworkVolume } from '../../records/network-volumes.js';
 import { type Reservation, sharedVolumeIn, targetAgentIdOf } from '../../records/reservations.js';
+import { recordNetworkState } from '../reservations/network-transitions.js';
 import { isVolumeMounted } from '../reservations/reservation-users.js';
-import { recordNetworkState } from '../reservations/transitions.js';
 import { targetSpecOf } from '../state/network-groups.js';
 import { type InventoryEntry, isInventoryConfirmed } from '../state/reservation-inventory.js';
 import { presenceOf } from '../state/reservation-states.js';

@@ -15,13 +15,13 @@ import { isStoppable } from '../decisions/missing-member.js';
 import { recordInstanceEvent } from '../events/record-events.js';
 import { drainMsOf, stopInstance } from '../instances/instances.js';
 import type { ServicesEvent } from '../protocol/protocol.js';
-import { requestNewOffers } from '../reservations/reservation-users.js';
 import {
   forgetNetworkVolume,
   recordAdoption,
   recordNetworkState,
   recordNetworkVolume,
-} from '../reservations/transitions.js';
+} from '../reservations/network-transitions.js';
+import { requestNewOffers } from '../reservations/reservation-users.js';
 import { findLocalData, groupOf } from '../state/network-groups.js';
 import { agentBlockingReason } from '../state/reservation-index.js';
 import { isReservationRetained, presenceOf } from '../state/reservation-states.js';
@@ -31,7 +31,6 @@ import { OperationAttempts } from '../volumes/operation-attempts.js';
 import { ACCEPT_TIMEOUT_MS } from '../volumes/volume-requests.js';
 import { ControllerCalls } from './controller-calls.js';
 import { followDeclarations } from './declared-volumes.js';
-import { TestAppExpiry } from './fence-test.js';
 import { giveUpTask, locateVolume } from './locate-volumes.js';
 import { MovePlanner } from './move-planner.js';
 import { type Group, instancesOn, maySpare, needsOperator, volumesOf } from './moves.js';
@@ -63,7 +62,6 @@ export class StorageReconciler implements StorageHandler {
   readonly #calls = new ControllerCalls();
   readonly #moves = new MovePlanner();
   readonly #attempts = new OperationAttempts();
-  readonly #testApp = new TestAppExpiry();
 
   invalidate(): void {
     this.#isStale = true;
@@ -91,7 +89,6 @@ export class StorageReconciler implements StorageHandler {
     const { state } = context;
     for (const one of [...state.reservations.all()]) followDeclarations(context, one);
     if (!state.hasAgentList || !state.framework.isConnected) return;
-    this.#testApp.review(context);
     const seeds = [...state.reservations.all()].filter(({ move, networkVolumes }) => networkVolumes ?? move);
     const index = new StorageIndex(state, seeds);
     this.#index = index;
