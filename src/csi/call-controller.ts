@@ -110,7 +110,8 @@ export async function callController(call: ControllerCall, options: ControllerCa
     const result = await perform(call, { ...capabilities, send });
     return result.type === 'done' ? result : { ...result, message: prefix + result.message };
   } catch (error) {
-    return { type: failureType, message: prefix + explain(error, FIXES[call.type]) };
+    const isConflict = error instanceof CsiError && error.finalCode === 'FAILED_PRECONDITION';
+    return { type: failureType, message: prefix + explain(error, FIXES[call.type]), ...(isConflict && { isConflict }) };
   }
 }
 

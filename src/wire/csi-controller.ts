@@ -51,4 +51,9 @@ export type ControllerResult =
    * `rejected`: the plugin has refused the call, which has therefore had no effect. `unsent`: the call has not reached the
    * plugin. `unknown`: it may have had its effect, or may still have it. The message names the operation, the cause and the fix.
    */
-  | { readonly type: 'rejected' | 'unknown' | 'unsent'; readonly message: string };
+  | {
+      readonly type: 'rejected' | 'unknown' | 'unsent';
+      readonly message: string;
+      /** True if the volume's state forbids the call, as when it is attached to another node. */
+      readonly isConflict?: true | undefined;
+    };

@@ -433,7 +433,7 @@ const SERVICES: readonly (readonly [name: string, detail?: Body | string])[] = [
   ['GET /mesoctl/v1/evacuations/AGENT'],
   ['POST /mesoctl/v1/evacuations/AGENT', () => ({ action: 'move' })],
   ['POST /mesoctl/v1/power-offs/AGENT'],
-  ['POST /mesoctl/v1/storage-test', () => ({ action: 'record', fences: false })],
+  ['POST /mesoctl/v1/storage-tests/PROJECT_VOLUME', () => ({ action: 'record', fences: false })],
   ['GET /mesoctl/v1/jobs', 'JOB'],
   ['GET /mesoctl/v1/jobs/JOB'],
   ['PUT /mesoctl/v1/jobs/JOB', job],

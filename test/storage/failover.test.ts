@@ -42,6 +42,19 @@ step(
   },
 );
 
+step('a second test is refused while one runs, and an interrupted test leaves nothing', async () => {
+  const whileHanging = cluster.hang('NodeStageVolume');
+  const script = 'mesoctl storage test share & echo $! >pid; wait $!; echo $? >status';
+  await cluster.lab.run(`$ sh -c '${script}' >test.log 2>&1 &`);
+  await whileHanging(async () => {
+    const refusal = { status: 6, stderr: expect.stringMatching(/mesoctl-storage-test\s+exists/) };
+    expect(await cluster.attempt('storage test cloud')).toMatchObject(refusal);
+    await cluster.lab.run('$ kill $(cat pid)');
+  });
+  expect(await cluster.lab.run('$ wait $!; cat status')).toContain('143');
+  expect([cluster.provider.disks.list(), await cluster.json('volume list')]).toEqual([[], []]);
+});
+
 step('a database that is partitioned from the masters gets errors, and continues on the other agent', async () => {
   const { client } = cluster;
   id = await cluster.deployDatabase();

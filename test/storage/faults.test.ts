@@ -69,6 +69,7 @@ step('a team exceeds neither its classes nor its limit, and cannot adopt a volum
     [cluster.deployment(idleApp('shop/first', { size: '600M' })), 'its limit is 500M'],
     ['app scale shop/first 2', 'its limit is 500M'],
     ['storage set cloud --parameter type=hdd', 'NOT_ALLOWED'],
+    ['storage test cloud', 'NOT_ALLOWED'],
   ] as const)
     expect((await cluster.attempt(command, ann)).stderr.replace(/\s+/g, ' '), command).toContain(error);
   await cluster.run('app scale shop/first 0', ann);
@@ -186,7 +187,10 @@ describe('kill -9 leaves one volume and one attachment', () => {
 
   const deployScratch = () => cluster.run(`${cluster.deployment(idleApp('scratch', {}, on('a1')))} --detach`);
   const untilScratchIsGone = () =>
-    cluster.until('the app is gone', async () => !(await cluster.run('app list')).includes('scratch'));
+    cluster.until(
+      'the app is gone',
+      async () => !`${await cluster.run('app list')}${await cluster.run('volume list')}`.includes('scratch'),
+    );
 
   const OPERATIONS: Record<keyof typeof METHODS, (arm: Arm) => Promise<void>> = {
     async creation(arm) {

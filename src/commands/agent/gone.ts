@@ -5,7 +5,7 @@ import { agentArgs, clientFlagsWithTimeout, irreversibleFlags } from '../../cli/
 export default class AgentGone extends BaseCommand {
   static override summary = 'Mark an agent and its tasks as permanently gone.';
   static override description =
-    'Volumes with a storage class stay stranded on the agent, because its machine may still write to them. Switch the machine off, and add --powered-off to release them. That flag also works for an agent that is already gone.';
+    'Volumes of a storage class with manual failover stay stranded on the agent, because its machine may still write to them. Switch the machine off, and add --powered-off to release them. That flag also works for an agent that is already gone.';
   static override examples = [
     'mesoctl agent gone node-17 --dry-run                 preview the affected tasks',
     'mesoctl agent gone node-17',

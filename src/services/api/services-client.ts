@@ -330,12 +330,13 @@ export class ServicesClient {
 
   /** Has the scheduler take the scratch volume of `storage test` from its holder, or store the result of the test. */
   async controlStorageTest(
+    instanceId: string,
     json:
       | { readonly action: 'detach'; readonly agentId: string }
       | { readonly action: 'record'; readonly fences: boolean },
     signal: AbortSignal,
   ): Promise<void> {
-    await this.#request({ path: '/mesoctl/v1/storage-test', json }, signal);
+    await this.#request({ path: `/mesoctl/v1/storage-tests/${encodeURIComponent(instanceId)}`, json }, signal);
   }
 
   /** Declares that an agent's machine is switched off, which releases its network volumes. */

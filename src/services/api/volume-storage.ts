@@ -18,13 +18,23 @@ export interface VolumeStorage {
   /** True from `volume adopt` until the first confirmed mount. */
   readonly isAdopted?: true | undefined;
   readonly failure?: NetworkVolumeFailure | undefined;
+  /** True if it is stranded, and leaves its agent without an operator. */
+  readonly failsOver?: true | undefined;
   readonly fenceTest?: FenceTest | undefined;
 }
 
 export function toVolumeStorage(reservation: ReservationStatus, volume: NetworkVolume): VolumeStorage {
   const { className, failure, fenceTest, isAdopted, provider } = volume;
   const state = networkStateOf(reservation, volume);
-  return { className, providerId: provider?.id, state, isAdopted, failure, fenceTest };
+  return {
+    className,
+    providerId: provider?.id,
+    state,
+    isAdopted,
+    failure,
+    failsOver: reservation.failsOver,
+    fenceTest,
+  };
 }
 
 /** Keeps only what explains the state of network volumes. Their parameters and contexts can hold credentials. */

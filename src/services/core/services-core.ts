@@ -16,6 +16,7 @@ import { recordTraffic } from './apps/record-traffic.js';
 import { ScopeTracker } from './apps/scope-tracker.js';
 import { withAcceptedLosses } from './changes/accept-losses.js';
 import { handleSecretListChange } from './changes/secret-updates.js';
+import { TestAppExpiry } from './changes/test-app-expiry.js';
 import { RunLimitTable } from './model/run-limits.js';
 import type { ServicesView } from './model/view.js';
 import { handleFailedAccept } from './offers/not-accepted.js';

@@ -56,6 +56,8 @@ export interface NetworkVolume extends Pick<StorageClass, 'fsType' | 'parameters
   readonly successor?: ProviderVolume | undefined;
   /** True from the replacement by `successor` until the first confirmed mount. */
   readonly isAdopted?: true | undefined;
+  /** True if `volume adopt` has replaced the provider's volume, so that it may have other settings than this record. */
+  readonly isForeign?: true | undefined;
   /** The agents on which the volume has failed to mount since it was last held. */
   readonly failedAgentIds?: readonly string[] | undefined;
   /** The last failure. The success of the same operation clears it. */
@@ -65,8 +67,11 @@ export interface NetworkVolume extends Pick<StorageClass, 'fsType' | 'parameters
 }
 
 export interface FenceTest {
-  /** The last three are final. `detached`: the storage has refused a second attachment, and detached the first. */
-  readonly stage: 'attaching' | 'detaching' | 'attached-twice' | 'detached' | 'failed';
+  /**
+   * The first three are the calls in their order, and the others are results. `taken`: the storage has refused the second
+   * node while the holder was attached, and accepted it after the detach.
+   */
+  readonly stage: 'second-attach' | 'detach' | 'attach' | 'taken' | 'attached-twice' | 'failed';
   readonly error?: string | undefined;
 }
 

@@ -137,7 +137,7 @@ describe('a change of an app', () => {
 
   it.each<DefinitionChange>([
     { type: 'power-off', agentId: 'a1' },
-    { type: 'storage-test', action: 'record', fences: true },
+    { type: 'storage-test', instanceId, action: 'record', fences: true },
     { type: 'adopt-volume', appId: '/web', instanceId, name: 'data', providerId: 'vol-1' },
   ])('needs an administrator: $type', (change) => {
     run('/web', 'a');

@@ -1,4 +1,4 @@
-/** The volume of `storage test`. It belongs to an app whose task writes to it, and which needs only the agent's `sh` and `dd`. */
+/** The volume of `storage test`. It belongs to an app whose task writes to it on request, and which needs only the agent's `sh` and `dd`. */
 import { MesoError } from '../../../base/error.js';
 import { pause } from '../../../base/system/pause.js';
 import { formatElapsedMs } from '../../../base/text/format.js';
@@ -19,12 +19,12 @@ const POLL_MS = 250;
 const STEP_MS = 10 * 60_000;
 /** How long the app may lack an agent, or a volume may keep failing, before the step is given up. */
 const OBSTACLE_MS = 20_000;
-const WRITER = 'trap exit TERM; while :; do date | dd of=data/writer conv=fsync 2>/dev/null; sleep 1 & wait; done';
 /** The exit status of a script whose file operation has failed. Any other failure says nothing about the storage. */
 const FAILED = 42;
 
 export class ScratchVolume {
   #size = 0;
+  #instanceId = '';
   #hostname: string | { readonly not: string } | undefined;
   /** The version of the app, or null before its creation. */
   #version: string | null = null;
@@ -57,16 +57,16 @@ export class ScratchVolume {
     return failure?.operation === 'expand' ? failure.message : undefined;
   }
 
-  /** Detaches the volume beneath its task. Returns false instead if the storage lets the other agent attach it too. */
+  /** Gives the volume to the other agent while its task has it mounted. Returns false if the storage lets both have it. */
   async detachFor({ agentId }: Holder): Promise<boolean> {
     const operation = 'detach the volume beneath its writer';
     await send(this.session, (signal) =>
-      this.session.services.controlStorageTest({ action: 'detach', agentId }, signal),
+      this.session.services.controlStorageTest(this.#instanceId, { action: 'detach', agentId }, signal),
     );
     return this.#poll(operation, async () => {
       const { error, stage } = (await this.#storage())?.fenceTest ?? {};
       if (error !== undefined) throw this.#error(operation, error);
-      return stage === 'detached' || (stage === 'attached-twice' ? false : undefined);
+      return stage === 'taken' || (stage === 'attached-twice' ? false : undefined);
     });
   }
 
@@ -83,19 +83,31 @@ export class ScratchVolume {
     return this.#run('read the volume', `test -e data/${file}`);
   }
 
-  /** Rejects unless the volume has what `write` wrote. */
-  async require(file: string): Promise<void> {
-    if (!(await this.#run('read the volume', `read text <data/${file} && test "$text" = ${file}`)))
-      throw this.#error('read the volume', 'the storage has lost a write that it had acknowledged. Do not use it');
+  /** Returns whether the volume has what `write` wrote. */
+  isIntact(file: string): Promise<boolean> {
+    return this.#run('read the volume', `read text <data/${file} && test "$text" = ${file}`);
   }
 
-  /** Resolves when the provider has deleted the volume. It also runs after an interruption. */
+  /** Stores the result of the test in the volume's class. */
+  async record(fences: boolean): Promise<void> {
+    const { services } = this.session;
+    await send(this.session, (signal) =>
+      services.controlStorageTest(this.#instanceId, { action: 'record', fences }, signal),
+    );
+  }
+
+  /** Waits until the provider has deleted the volume, or until the next interruption. */
   async delete(): Promise<void> {
     if (this.#version === null) return;
     const { console, services } = this.session;
+    const app = await send(this.session, (signal) => services.native.app({ name: NAME }, signal));
+    // The app may have expired, and belong to another test by now.
+    if (app?.version !== this.#version) return;
+    console.printMessage('Deleting the scratch volume.');
     await send(this.session, (signal) => services.native.delete({ kind: 'app', name: NAME }, signal));
-    await this.#poll('delete the volume', async () => ((await this.#storage()) ? undefined : true), null);
-    console.printMessage('Deleted the scratch volume.');
+    const wasInterrupted = this.interrupted.aborted;
+    const isOver = async () => (this.interrupted.aborted && !wasInterrupted) || (await this.#storage()) === undefined;
+    await this.#poll('delete the volume', async () => (await isOver()) || undefined, null);
   }
 
   /** Deploys the app, and waits until its new task runs. */
@@ -105,7 +117,7 @@ export class ScratchVolume {
       kind: 'app',
       name: NAME,
       labels: { [TEST_APP.label]: this.className },
-      cmd: WRITER,
+      cmd: 'trap exit TERM; sleep 86400 & wait',
       cpus: 0.1,
       mem: '32M',
       volumes: { data: { size: `${this.#size}M`, class: this.className } },
@@ -120,20 +132,22 @@ export class ScratchVolume {
       const app = await send(this.session, (signal) => native.app({ name: NAME, version }, signal));
       if (app === undefined) throw this.#error(operation, `the app ${NAME} has been deleted`);
       const { tasks, verdict } = app;
+      const { failure } = (await this.#storage()) ?? {};
       const { agent_id: agentId, host } = tasks.find((task) => task.state === 'running' && !task.outdated) ?? {};
       if (verdict.state === 'ok' && agentId !== undefined && host !== undefined) return { agentId, host };
       const isProgressing = ['starting', 'stabilizing', 'stopping'].includes(verdict.code);
       blockedAtMs = isProgressing ? undefined : (blockedAtMs ?? performance.now());
       if (verdict.state !== 'failed' && performance.now() - (blockedAtMs ?? Infinity) < OBSTACLE_MS) return undefined;
-      throw this.#error(operation, (await this.#storage())?.failure?.message ?? verdict.message);
+      throw this.#error(operation, failure?.message ?? verdict.message);
     });
   }
 
   async #storage(): Promise<VolumeStorage | undefined> {
     const { volumes } = await send(this.session, (signal) => this.session.services.volumes(signal));
-    // The volume of an earlier test may still be being deleted.
     const own = volumes.filter(({ appId }) => appId === TEST_APP.id);
-    return (own.find(({ state }) => state !== 'deleting') ?? own[0])?.storage;
+    // The volume of an earlier test may still be being deleted.
+    this.#instanceId ||= own.find(({ state }) => state !== 'deleting')?.instanceId ?? '';
+    return own.find(({ instanceId }) => instanceId === this.#instanceId)?.storage;
   }
 
   /** Runs a script in the task's container, and returns whether its last command has succeeded. */

@@ -94,7 +94,7 @@ export function showVolume(reference: string, flags: VolumeFlags & Pick<Services
       return console.print(await formatJsonOrYaml(format, record));
     }
     await console.print(formatVolume(row, usage));
-    if (row.storage?.state === 'stranded')
+    if (row.storage?.state === 'stranded' && !row.storage.failsOver)
       console.hint(
         `\nReconnect ${row.host}, or switch it off and run: ${sh`mesoctl agent gone ${row.agentId} --powered-off`}`,
       );

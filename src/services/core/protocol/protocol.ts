@@ -336,10 +336,10 @@ type ServicesOperation =
       /** The class that the change was computed from, or null for none. If that differs by now, the result is `stale`. */
       readonly basedOn?: StorageClass | null | undefined;
     }
-  /** Tries to give the scratch volume of `storage test` to a second agent, and then detaches it from its holder. */
-  | { readonly type: 'storage-test'; readonly action: 'detach'; readonly agentId: string }
+  /** Attaches the scratch volume of `storage test` to a second agent, before and after detaching it from its holder. */
+  | { readonly type: 'storage-test'; readonly instanceId: string; readonly action: 'detach'; readonly agentId: string }
   /** Stores the result of that test in the volume's class. */
-  | { readonly type: 'storage-test'; readonly action: 'record'; readonly fences: boolean }
+  | { readonly type: 'storage-test'; readonly instanceId: string; readonly action: 'record'; readonly fences: boolean }
   /** Records the operator's word that a machine is switched off, which releases its network volumes. */
   | { readonly type: 'power-off'; readonly agentId: string }
   /** Replaces the network volume `name` of a stopped service by one that exists at the provider. The former one stays there. */

@@ -43,9 +43,17 @@ export function forgetNetworkVolume(context: ServicesContext, reservation: Reser
 
 /** Replaces a detached volume by its successor, and forgets what was known about its data. */
 export function recordAdoption(context: ServicesContext, reservation: Reservation, volume: NetworkVolume): void {
-  const { id, successor } = volume;
+  const { id, provider, successor } = volume;
+  const isForeign = successor?.id === provider?.id ? volume.isForeign : true;
   const history = { creation: undefined, failedAgentIds: undefined, failure: undefined, formerNodeIds: undefined };
-  const adopted = { ...volume, ...history, provider: successor, successor: undefined, isAdopted: true } as const;
+  const adopted = {
+    ...volume,
+    ...history,
+    provider: successor,
+    successor: undefined,
+    isForeign,
+    isAdopted: true,
+  } as const;
   put(context, {
     ...reservation,
     data: { id: context.options.uuid(), generation: Math.floor(context.now.unixMs) },

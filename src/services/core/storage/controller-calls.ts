@@ -95,7 +95,7 @@ export class ControllerCalls {
     const progress = this.#progressOf(volume);
     progress.isCalling = false;
     if (call.type !== 'probe' && volume.step === 'held' && volume.fenceTest !== undefined)
-      recordNetworkVolume(context, reservation, afterFenceTestCall(volume, result));
+      recordNetworkVolume(context, reservation, { ...volume, fenceTest: afterFenceTestCall(volume, result) });
     else if (call.type === 'detach' && volume.step !== 'detaching')
       progress.strayNodeIds = progress.strayNodeIds?.slice(1);
     // An operator or an agent's report may have changed the step meanwhile.

@@ -6,10 +6,12 @@ import type { SchedulerAgent } from '../../placement/scheduler-agent.js';
 import type { Instance } from '../../records/instances.js';
 import { type MoveCause, mayBeMounted, type NetworkVolume } from '../../records/network-volumes.js';
 import type { Reservation } from '../../records/reservations.js';
+import { writtenDriverVolumesOf } from '../../spec/app-traits.js';
 import { findMissingMember, isKnownReady, isStoppable } from '../decisions/missing-member.js';
 import { minReadyInstances } from '../decisions/phases.js';
-import { declaredSetOf, targetSpecOf } from '../state/network-groups.js';
+import { declaredSetOf, specsOn, targetSpecOf } from '../state/network-groups.js';
 import { agentBlockingReason } from '../state/reservation-index.js';
+import { presenceOf } from '../state/reservation-states.js';
 import type { ServicesState } from '../state/services-state.js';
 import { findVolumesOfRuns } from '../state/volume-users.js';
 import type { ServicesContext } from '../step/context.js';
@@ -32,15 +34,22 @@ export function instancesOn(state: ServicesState, group: Group): readonly Instan
 }
 
 /**
- * Whether a lost agent may have one of the volumes mounted, and a detach is not known to cut it off. A test shows that only
- * for volumes with the tested settings.
+ * Whether the group is stranded, and must not leave its agent by itself. A test shows that a detach cuts an agent off only
+ * for volumes with the tested settings. The detach also stops a service that may still work, so that must be able to start again.
  */
 export function needsOperator(state: ServicesState, group: Group): boolean {
+  const mounted = volumesOf(group.filter((one) => state.isStranded(one))).filter(mayBeMounted);
   const failsOver = (volume: NetworkVolume) => {
     const storageClass = state.storageClasses.get(volume.className);
+    if (volume.isForeign || state.restoreRecord.isUnverified(volume)) return false;
     return storageClass?.failsOver === true && hasSameSettings(storageClass, volume);
   };
-  return volumesOf(group.filter((one) => state.isStranded(one))).some((one) => mayBeMounted(one) && !failsOver(one));
+  const waitsForAgent = (member: Reservation) =>
+    presenceOf(member) === 'creating' ||
+    specsOn(state, member)
+      .flatMap(writtenDriverVolumesOf)
+      .some(({ protect }) => protect);
+  return mounted.length > 0 && (!mounted.every(failsOver) || group.some(waitsForAgent));
 }
 
 /** Returns the first reason for which a member cannot stay on its agent. */

@@ -228,17 +228,19 @@ function releaseForExpansion(context: ServicesContext, group: Group, mayStop: ()
 }
 
 /**
- * Gives up the tasks of a group that is leaving an unreachable agent, and then detaches its volumes. The tasks could still
+ * Gives up the tasks of a group that leaves a lost agent or is deleted, and then detaches its volumes. The tasks could still
  * answer from their caches, so they leave discovery first. They are killed as unknown if their agent returns.
  */
 function cutOff(context: ServicesContext, group: Group): void {
   const { state } = context;
-  const leaving = group.filter(({ move, place }) => move?.isLeaving && state.isAgentLost(place.agentId));
+  const leaving = group.filter(
+    (one) => (one.move?.isLeaving || presenceOf(one) === 'released') && state.isAgentLost(one.place.agentId),
+  );
   if (leaving.length === 0 || needsOperator(state, group)) return;
   for (const { instanceId, move } of leaving) {
     const instance = state.instance(instanceId);
-    if (instance?.place === undefined) continue;
-    recordInstanceEvent(context, instance, 'unreachable', `it fails over to ${move?.host} with its volumes`);
+    if (move === undefined || instance?.place === undefined) continue;
+    recordInstanceEvent(context, instance, 'unreachable', `it fails over to ${move.host} with its volumes`);
     giveUpTask(context, instance);
   }
   for (const { instanceId } of leaving) {

@@ -73,7 +73,7 @@ export const EXTENSION_ROUTES: RouteTable<RouteHandler> = [
   [/^rollouts\/(.+)$/, { post: (request, id) => controlRollout(request, absoluteId(id)) }],
   [/^evacuations\/([^/]+)$/, { get: showEvacuation, post: controlEvacuation }],
   [/^power-offs\/([^/]+)$/, { post: powerOffAgent }],
-  [/^storage-test$/, { post: controlStorageTest }],
+  [/^storage-tests\/([^/]+)$/, { post: controlStorageTest }],
   [/^volumes$/, { get: listVolumes }],
   [/^volumes\/reservations\/(.+)$/, { post: createReservation, delete: deleteReservation }],
   [/^volumes\/imports\/(.+)$/, { post: finishImport }],

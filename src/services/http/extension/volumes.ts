@@ -301,13 +301,13 @@ export function powerOffAgent(request: ApiRequest, agentId: string): Promise<Rep
   return change(request, () => ({ type: 'power-off', agentId }));
 }
 
-export async function controlStorageTest(request: ApiRequest): Promise<Reply> {
+export async function controlStorageTest(request: ApiRequest, instanceId: string): Promise<Reply> {
   const body = await request.readFields();
   if (isErrorReply(body)) return body;
   const { action, agentId, fences } = body;
-  const type = 'storage-test';
-  if (action === 'detach' && typeof agentId === 'string') return change(request, () => ({ type, action, agentId }));
-  if (action === 'record' && typeof fences === 'boolean') return change(request, () => ({ type, action, fences }));
+  const test = { type: 'storage-test', instanceId } as const;
+  if (action === 'detach' && typeof agentId === 'string') return change(request, () => ({ ...test, action, agentId }));
+  if (action === 'record' && typeof fences === 'boolean') return change(request, () => ({ ...test, action, fences }));
   return new ErrorReply(422, '"action" must be "detach" with "agentId", or "record" with "fences"');
 }
 

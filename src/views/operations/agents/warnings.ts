@@ -77,7 +77,7 @@ export async function warnAboutVolumes(
 export function strandedWarning({ agent_id }: api.Agent, names: readonly string[], isDrain: boolean): Notice {
   const release = sh`mesoctl agent gone ${agent_id.value} --powered-off`;
   return warning(
-    `these volumes stay stranded ${isDrain ? 'unless the drain moves them' : 'while the machine may have them mounted'}: ${names.join(', ')}. Their data is still at the provider. To release them, switch the machine off and run: ${release}`,
+    `unless their class has automatic failover, these volumes stay stranded ${isDrain ? 'if the drain does not move them' : 'while the machine may have them mounted'}: ${names.join(', ')}. Their data is still at the provider. To release them, switch the machine off and run: ${release}`,
   );
 }
 

@@ -14,8 +14,12 @@ export function isUnmounted({ storage }: VolumeRow): boolean {
   return storage?.state !== undefined && storage.state !== 'held';
 }
 
+function needsOperator(storage: VolumeRow['storage']): boolean {
+  return storage?.state === 'stranded' && !storage.failsOver;
+}
+
 export function unmountedError({ agentId, host, reference, storage }: VolumeRow): MesoError {
-  if (storage?.state === 'stranded')
+  if (needsOperator(storage))
     return new MesoError(
       'AGENT_UNREACHABLE',
       `${reference} is stranded on ${host}, which may still have it mounted. Reconnect that agent, or switch its machine off and release the volume`,
@@ -51,8 +55,7 @@ export async function untilMounted(
     const [first] = pending;
     if (first === undefined) return rows;
     const failed = pending.find(
-      ({ storage }) =>
-        storage?.state === 'stranded' || (storage?.failure && storage.failure.since !== earlierFailureAt),
+      ({ storage }) => needsOperator(storage) || (storage?.failure && storage.failure.since !== earlierFailureAt),
     );
     if (failed !== undefined) throw unmountedError(failed);
     if (waitedMs >= MOUNT_TIMEOUT_MS)

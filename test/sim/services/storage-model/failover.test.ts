@@ -2,7 +2,7 @@
 import { describe, expect, it } from 'vitest';
 import { listNetworkVolumeProblems } from '../../../../src/services/core/read/storage-problems.js';
 import { type StorageClass, TEST_APP } from '../../../../src/services/records/storage-classes.js';
-import { CLASS, toApp } from './definitions.js';
+import { CLASS, SIZE, toApp } from './definitions.js';
 import type { Operator } from './operator.js';
 import type { ProviderKind } from './provider.js';
 import { atEveryEvent, callsOf, clusterWith, started } from './started.js';
@@ -89,6 +89,41 @@ describe.for([
     expect(problemsOf(sim)).toEqual([expect.stringMatching(/^volume-stranded: .*may still be mounted/)]);
   });
 
+  it('stays stranded if its volume was adopted', () => {
+    const sim = started(name, {}, AUTO);
+    const foreign = sim.provider.add('foreign', SIZE, 'a');
+    foreign.identity = { epoch: 7, file: { role: 'other', id: 'other', generation: 5 } };
+    const { id, reservation } = sim.volumeOf(name);
+    const { appId, instanceId } = reservation;
+    if (name === 'db') sim.deploy(name, { instances: 0 });
+    else sim.changeProject({ action: 'stop' });
+    sim.run(20);
+    sim.request(() => ({ type: 'adopt-volume', appId, instanceId, name: 'data', providerId: foreign.id }));
+    sim.oracle.adopt(id, foreign);
+    sim.run(20);
+    sim.provider.calls.length = 0;
+    partitioned(sim).run(600);
+    expect([callsOf(sim), problemsOf(sim)]).toEqual([[], [expect.stringContaining('may still be mounted')]]);
+  });
+
+  it('is reported as stranded after a snapshot restore, until its holder is known', () => {
+    const sim = started(name, {}, AUTO);
+    const snapshot = new Map(sim.stored);
+    sim.partition(sim.machineOf('m1'));
+    sim.restoreSnapshot(snapshot);
+    sim.run(1200);
+    expect([callsOf(sim), problemsOf(sim)]).toEqual([[], [expect.stringContaining('may still be mounted')]]);
+  });
+
+  it('can be deleted on an unreachable agent', () => {
+    const sim = started(name, {}, AUTO);
+    sim.setMode(sim.machineOf('m2'), 'deactivated');
+    partitioned(sim).run(60);
+    sim.delete(name);
+    sim.run(60);
+    expect(callsOf(sim)).toEqual(['detach node-m1', 'delete']);
+  });
+
   it('leaves at once if the failover is enabled while it is stranded', () => {
     const sim = started(name, {}, AUTO);
     setClass(sim, { failsOver: undefined });
@@ -133,9 +168,12 @@ describe('the test of a class', () => {
     return sim;
   }
 
+  const instanceIdOf = (sim: Operator) => sim.core.view.reservationsOf(TEST_APP.id)[0]?.instanceId ?? '';
   const volumesOf = (sim: Operator) => sim.core.view.networkReservations().flatMap((one) => one.networkVolumes ?? []);
-  const detach = (sim: Operator, agentId = 'm2') => sim.request(() => ({ type: 'storage-test', action: 'detach', agentId }));
-  const record = (sim: Operator, fences: boolean) => sim.request(() => ({ type: 'storage-test', action: 'record', fences }));
+  const detach = (sim: Operator, agentId = 'm2') =>
+    sim.request(() => ({ type: 'storage-test', instanceId: instanceIdOf(sim), action: 'detach', agentId }));
+  const record = (sim: Operator, fences: boolean) =>
+    sim.request(() => ({ type: 'storage-test', instanceId: instanceIdOf(sim), action: 'record', fences }));
 
   it('detaches the volume beneath its task, and leaves it so until it moves', () => {
     const sim = begin();
@@ -143,7 +181,11 @@ describe('the test of a class', () => {
     expect(detach(sim, 'm1').type).toBe('refused');
     expect(detach(sim).type).toBe('done');
     sim.run(300);
-    expect([sim.running, sim.processes.size, callsOf(sim)]).toEqual([[], 1, ['attach node-m2', 'detach node-m1']]);
+    expect([sim.running, sim.processes.size, callsOf(sim)]).toEqual([
+      [],
+      1,
+      ['attach node-m2', 'detach node-m1', 'attach node-m2'],
+    ]);
     deployTestApp(sim, undefined, 'm1');
     expect([sim.running, record(sim, true).type, classOf(sim).test?.fences]).toEqual([['db m2'], 'done', true]);
   });
@@ -152,6 +194,7 @@ describe('the test of a class', () => {
     ['lenient', 'done', 'attached-twice'],
     ['nfs', 'done', 'attached-twice'],
     ['fencing', 'dropped', 'failed'],
+    ['lenient', 'rejected', 'failed'],
   ] as const)('detaches nothing on %s storage if the second attach is %s', ([provider, fate, stage]) => {
     const sim = begin(provider);
     if (fate !== 'done') sim.provider.fates.set('attach', fate);

@@ -147,7 +147,8 @@ export class Provider {
         return { type: 'done', size: volume.size };
       case 'attach':
         if (this.zoneOf(call.nodeId) !== volume.zone) return reject('the node is in another zone');
-        if (!attachments.has(call.nodeId) && isExclusive) return reject('the volume is attached to another node');
+        if (!attachments.has(call.nodeId) && isExclusive)
+          return { type: 'rejected', message: 'the volume is attached to another node', isConflict: true };
         if (!attachments.has(call.nodeId)) attachments.set(call.nodeId, { isStray: isLate });
         return { type: 'done', publishContext: { node: call.nodeId } };
       case 'detach':
