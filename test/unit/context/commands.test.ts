@@ -4,7 +4,7 @@ import { expect, it } from 'vitest';
 import { projectRoot } from '../../harness/process.mjs';
 
 const READ_ONLY_COMMANDS = [
-  /^(agent|app|framework|image|job|maintenance|master|notify|offer|problem|project|quota|role|route|secret|security|store|task|token|user|volume):(list|show|watch|logs|files|get|queue)$/,
+  /^(agent|app|framework|image|job|maintenance|master|notify|offer|problem|project|quota|role|route|secret|security|storage|store|task|token|user|volume):(list|show|watch|logs|files|get|queue)$/,
   /^((app|project):(convert|history)|events|framework:reservations|ingress:start|offer:claims|sso:show|team:(diff|list|print)|top|ui|usage|why|simulate|master:snapshot:save|upgrade:check|volume:(backups|export)|whoami)$/,
 ];
 /** Commands that act on the local machine instead of the selected cluster. */

@@ -173,15 +173,16 @@ describe.for([
         expect(sim.remains).toEqual([]);
       }));
 
-    it.runIf(name === 'db')('can be wiped, and then has only its new volume', () =>
+    // Only an instance's own volumes can be wiped.
+    if (name !== 'db') return;
+    it('can be wiped, and then has only its new volume', () =>
       atEveryEvent(begin, (sim) => {
         const old = sim.reservationsOf(name);
         for (const reservation of old) sim.wipe(reservation);
         sim.run(200);
         expect([sim.running.length, sim.reserved.length, sim.provider.volumes.size]).toEqual([1, 1, 1]);
         expect(sim.reservationsOf(name).filter((one) => one.instanceId === old[0]?.instanceId)).toEqual([]);
-      }),
-    );
+      }));
   });
 });
 

@@ -160,13 +160,15 @@ it('the commands set, list, show and delete a class', async () => {
   await showStorageClass('cloud', 'table', session);
   await deleteStorageClass('cloud', { yes: true, noInput: true, json: false }, session);
   expect(printed.join('')).toMatchInlineSnapshot(`
-    "Stored storage class cloud: plugin csi.example.com, file system xfs
-    NAME   PLUGIN           FS   VOLUMES  SIZE
-    cloud  csi.example.com  xfs        0    0M
+    "Stored storage class cloud: plugin csi.example.com, xfs, manual failover
+    NAME   PLUGIN           FS   FAILOVER  VOLUMES  SIZE
+    cloud  csi.example.com  xfs  manual          0    0M
     cloud
 
     PLUGIN       csi.example.com
     FILE SYSTEM  xfs
+    FAILOVER     manual
+    FENCING      not tested
     VOLUMES      0
     SIZE         0M
 

@@ -64,7 +64,7 @@ describe.each([
     [/may still be mounted on a1.* Reconnect .* agent gone a1 --powered-off$/, {}, STRANDED],
     [/not in the cluster Switch .* --powered-off$/, {}, { ...STRANDED, state: 'lost', obstacle: 'absent' }],
     [
-      /no task starts .* not the expected one.*app restart.*volume adopt \S+ --id ID.*volume delete.* restart \S+$/,
+      /no task starts .* not the expected one.*retried.*volume adopt \S+ --id ID.*volume delete.* agent show a1$/,
       { step: 'free', ...failed('mount', { fault: 'wrong-data' }) },
       {},
     ],

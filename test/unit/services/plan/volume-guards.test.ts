@@ -28,6 +28,7 @@ function stateWith(copies: readonly Copy[]) {
   return {
     projects: new Map([['shop', [{ state: 'succeeded', plan: { spec: project() } }]]]),
     restoreRecord: { holds: new Map() },
+    inventory: { of: () => undefined },
     reservations: {
       ofProject: () => copies,
       currentCopyOf: (volume: string) => copies.find(({ appId }) => appId === `/${volume}`),
