@@ -29,7 +29,7 @@ afterAll(() => cluster?.stop());
 step('a class gets automatic failover only after its test has found that it fences', async () => {
   await cluster.setClass('cloud');
   await expectAutoRefused('cloud');
-  expect(await cluster.testClass('cloud')).toMatchObject({ fences: true });
+  expect(await cluster.testClass('cloud')).toMatchObject({ fences: true, expands: true });
   await cluster.run('storage set cloud --failover auto');
 });
 
@@ -41,6 +41,12 @@ step(
     await expectAutoRefused('share');
   },
 );
+
+step('the test of a class that cannot expand its volume says so, and still has a result', async () => {
+  cluster.provider.disks.setQuota(1500 * 2 ** 20);
+  expect(await cluster.testClass('cloud')).toMatchObject({ fences: true, expands: false });
+  cluster.provider.disks.setQuota(undefined);
+});
 
 step('a second test is refused while one runs, and an interrupted test leaves nothing', async () => {
   const whileHanging = cluster.hang('NodeStageVolume');
