@@ -1,6 +1,5 @@
 import { availableParallelism } from 'node:os';
 import { defineConfig, type TestProjectInlineConfiguration } from 'vitest/config';
-import { isLong } from './test/harness/long.js';
 import { testSeed } from './test/harness/seed.js';
 import { patternsOf, TIERS } from './test/tiers.mjs';
 import { bundledTop } from './tools/test/bundled-top.mjs';
@@ -10,12 +9,6 @@ import { TierSequencer } from './tools/test/sequencer.mjs';
 
 /** Tests run much cold code and allocate heavily. These flags save about a fifth of their CPU time. */
 const V8_FLAGS = ['--sparkplug', '--min-semi-space-size=32', '--max-semi-space-size=64', '--single-threaded-gc'];
-/**
- * By default, a worker spends more time in the optimizing compiler than in the code that it produces. These flags make it
- * compile less and later. They are specific to the V8 of Node 20. Soak tests run long enough to gain from full optimization.
- */
-const JIT_FLAGS =
-  process.versions.node.startsWith('20.') && !isLong ? ['--no-turbo-inlining', '--interrupt-budget=400000'] : [];
 
 function projectOf(tier: (typeof TIERS)[number]): TestProjectInlineConfiguration {
   return {
@@ -44,7 +37,7 @@ export default defineConfig({
     // Tests of daemons mostly wait, so one worker per core would leave the cores idle.
     maxWorkers: Math.min(2 * availableParallelism() + 1, 16),
     // Without its stack, a warning cannot be traced to one of the many files that a worker runs.
-    execArgv: [...V8_FLAGS, ...JIT_FLAGS, '--trace-warnings'],
+    execArgv: [...V8_FLAGS, '--trace-warnings'],
     sequence: { sequencer: TierSequencer },
     env: { MESOCTL_SEED: String(testSeed()) },
     setupFiles: ['test/harness/setup.ts'],

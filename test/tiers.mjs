@@ -23,7 +23,6 @@ import { COSTS } from '../tools/test/costs.mjs';
 const UNIT_FOLDERS = ['unit', 'golden', 'sim'];
 
 /** The folders of test/unit whose code depends on the version of Node. */
-const IO_FOLDERS = 'base client fetcher http libprocess link net raft registry runtime security'.split(' ');
 
 /** Files of these kinds belong only to the tier of that kind. A *.prop.test.ts file is in the tier of its folder as well. */
 const EXCLUSIVE_KINDS = ['mocked', 'slow'];
@@ -194,7 +193,7 @@ export const SYSTEM_TIERS = [
   {
     name: 'commands',
     summary: 'the command line against real daemons',
-    needs: ['root', 'rsyslog'],
+    needs: ['root', 'rsyslog', 'micromamba'],
   },
   {
     name: 'founding',
@@ -363,12 +362,6 @@ export const SYSTEM_TIERS = [
     needs: ['root', 'micromamba'],
   },
   {
-    name: 'io',
-    summary: 'the unit tests of sockets, TLS, processes and SQLite, which `npm test` does not run on the shipped Node',
-    folders: IO_FOLDERS.map((folder) => `unit/${folder}`),
-    excludedKinds: ['prop'],
-  },
-  {
     name: 'e2e',
     summary: 'real daemons and commands on loopback',
     folders: ['e2e', 'contract', 'harness'],
@@ -408,19 +401,7 @@ export const JOBS = {
     ...['secured', 'compose', 'services', 'terminal', 'web', 'last-release'],
   ],
   compatibility: [
-    ...[
-      'guest',
-      'upgrade',
-      'scripts',
-      'frameworks',
-      'clients',
-      'release',
-      'node',
-      'io',
-      'interop',
-      'drivers',
-      'languages',
-    ],
+    ...['guest', 'upgrade', 'scripts', 'frameworks', 'clients', 'release', 'node', 'interop', 'drivers', 'languages'],
     ...['engines', 'guides', 'journey', 'images', 'backups', 'docker', 'api', 'year', 'properties', 'simulation'],
     ...['replicas', 'storage'],
   ],

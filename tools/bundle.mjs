@@ -116,7 +116,7 @@ const COMMON = {
   splitting: true,
   platform: 'node',
   format: 'esm',
-  target: 'node20',
+  target: 'node26',
   // Selects React's production build.
   define: { 'process.env.NODE_ENV': '"production"' },
   // Not bundled: the native addon, compilers that oclif probes for, and ink's developer tools.

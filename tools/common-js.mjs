@@ -68,7 +68,7 @@ export function toCommonJs(chunks) {
       const { code } = await transform(linked, {
         format: 'cjs',
         platform: 'node',
-        target: 'node20',
+        target: 'node26',
         supported: { 'dynamic-import': false },
         define: { 'import.meta.url': '$url' },
         banner: text.includes('import.meta.url') ? URL_OF_FILE : '',

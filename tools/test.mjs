@@ -10,7 +10,7 @@ import { DEFAULT_TIERS, foldersOf, SYSTEM_TIERS, TIERS } from '../test/tiers.mjs
 import { findRemedies } from './test/prerequisites.mjs';
 import { countResults } from './test/results.mjs';
 import { runTiers } from './test/run-tiers.mjs';
-import { isShippedRuntime, rerunOnShippedRuntime, restoreInstalledSqlite } from './test/shipped-runtime.mjs';
+import { isShippedRuntime, rerunOnShippedRuntime } from './test/shipped-runtime.mjs';
 import { formatSummary } from './test/summary.mjs';
 import { testFilesOf } from './test/tier-files.mjs';
 
@@ -20,7 +20,7 @@ const USAGE = `usage: npm test            [-- TIER|PATH... OPTIONS]   quick test
        npm run test:system [-- TIER|PATH... OPTIONS]   tests that need root, other programs or much time
        npm run test:long   [-- TIER|PATH... OPTIONS]   long forms of the tiers; hours in total
 
-npm test runs on your Node. The other two commands run on the Node and the SQLite that the packages carry.
+npm test runs on your Node. The other two commands run on the Node that the packages carry.
 
   PATH               runs the files whose path contains this text
   -t PATTERN         runs the tests whose name matches this regular expression
@@ -120,13 +120,7 @@ if (values.list) {
 if (values.duration !== undefined && !values.long) exitWithUsage('--duration applies only to npm run test:long.');
 const { tiers, filters } = selectTiers(available, positionals);
 
-if (!isShippedRuntime()) {
-  if (available !== DEFAULT_TIERS) process.exit(await rerunOnShippedRuntime());
-  if (!restoreInstalledSqlite()) {
-    console.error('Cannot run npm test while system tests use this checkout with another Node. Wait for them to end.');
-    process.exit(2);
-  }
-}
+if (available !== DEFAULT_TIERS && !isShippedRuntime()) process.exit(await rerunOnShippedRuntime());
 
 const startedMs = performance.now();
 // Node would parse these certificates at each of some thousand process starts, which takes longer than most commands.

@@ -1,15 +1,8 @@
 export type Group<T> = [T, ...T[]];
 
-/** Works like `Map.groupBy`, which Node 20 lacks. */
+/** `Map.groupBy`, with a type that says that no group is empty. */
 export function groupBy<T, Key>(items: readonly T[], keyOf: (item: T, index: number) => Key): Map<Key, Group<T>> {
-  const groups = new Map<Key, Group<T>>();
-  items.forEach((item, index) => {
-    const key = keyOf(item, index);
-    const group = groups.get(key);
-    if (group === undefined) groups.set(key, [item]);
-    else group.push(item);
-  });
-  return groups;
+  return Map.groupBy(items, keyOf) as Map<Key, Group<T>>;
 }
 
 /** Removes a member from its group, and the group once it is empty. */

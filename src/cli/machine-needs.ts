@@ -3,15 +3,11 @@
  * anything, because daemons use SQLite in workers and subprocesses, where a load failure would look like disk
  * corruption.
  */
-import { createRequire } from 'node:module';
 import { isSea } from 'node:sea';
 import { getErrorMessage, MesoError } from '../base/error.js';
 
-/**
- * From this major version, better-sqlite3 requires this Node-API version. An older Node crashes with a segmentation
- * fault.
- */
-const NEWER_SQLITE = { major: 13, nodeApi: 10, node: '22.14' } as const;
+/** better-sqlite3 needs this version of Node-API, and crashes an older Node with a segmentation fault. */
+const NODE_API_VERSION = 10;
 const SYSTEMS: Readonly<Record<string, string>> = { darwin: 'macOS', win32: 'Windows' };
 const INSTALL_AGAIN = 'reinstall mesoctl';
 
@@ -31,11 +27,8 @@ export async function requireLinux(command: string): Promise<void> {
 
 /** Throws SQLITE_MISSING if SQLite cannot be loaded. */
 export async function requireSqlite(command: string): Promise<void> {
-  if (isNodeTooOld())
-    throw missing(command, [
-      `Node ${process.versions.node} is too old for better-sqlite3`,
-      `Node ${NEWER_SQLITE.node} or newer; on Node 20, reinstall mesoctl with npm`,
-    ]);
+  if (Number(process.versions.napi) < NODE_API_VERSION)
+    throw missing(command, [`Node ${process.versions.node} is too old for better-sqlite3`, 'Node 26 or newer']);
   try {
     (await import('./cluster/daemon/sqlite-probe.js')).probeSqlite();
   } catch (error) {
@@ -88,15 +81,4 @@ function missing(command: string, [reason, remedy]: Explanation, cause?: unknown
     details: cause === undefined ? {} : { loader: getErrorMessage(cause) },
     suggestions: [remedy],
   });
-}
-
-function isNodeTooOld(): boolean {
-  if (Number(process.versions.napi) >= NEWER_SQLITE.nodeApi) return false;
-  try {
-    const { version } = createRequire(import.meta.url)('better-sqlite3/package.json') as { readonly version: string };
-    return Number.parseInt(version, 10) >= NEWER_SQLITE.major;
-  } catch {
-    // A missing package is reported when it is loaded.
-    return false;
-  }
 }

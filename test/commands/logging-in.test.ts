@@ -6,11 +6,11 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { SchedulerClient } from '../../src/client/index.js';
 import type { CreateToken } from '../../src/wire/gen/mesoctl-security.js';
-import { MACHINE_NODE } from '../../tools/test/shipped-runtime.mjs';
 import { CliRun, CommandHost } from '../e2e/cli-process.js';
 import { type Daemon, freePorts, startMaster } from '../harness/cluster.mjs';
 import { projectRoot, StartedProcess, until } from '../harness/process.mjs';
 import { SecuredCluster } from '../harness/secured-cluster.js';
+import { installOlderNode } from '../interop/older-node.js';
 
 const commands = new CommandHost();
 const mesoctl = commands.run;
@@ -138,7 +138,7 @@ describe('a logged-in user', () => {
     const framework = new StartedProcess({
       name: 'mesos-framework',
       logPath: join(home, 'framework.log'),
-      command: MACHINE_NODE,
+      command: await installOlderNode(),
       args: [join(projectRoot, 'test/interop/mesos-framework.mjs'), proxy.stdout.trim(), home],
     });
     const exit = await framework.exited;

@@ -136,12 +136,9 @@ it('a master gets the heap limit of its launcher unless NODE_OPTIONS sets one, a
 
 it('the npm package restarts a master with heap flags that its children do not inherit', () => {
   const probe = join(home, 'restart.cjs');
-  // Node 20 has no execve, so a child process stands in for it there.
   writeFileSync(
     probe,
     `process.constrainedMemory = () => 600 * 2 ** 20;
-    process.execve ??= (file, [, ...args], env) =>
-      process.reallyExit(require('child_process').spawnSync(file, args, { env, stdio: 'inherit' }).status);
     const limitMib = require('v8').getHeapStatistics().heap_size_limit / 2 ** 20;
     process.on('exit', () => console.error(limitMib, process.env.NODE_OPTIONS));`,
   );

@@ -64,7 +64,7 @@ export function plantIn(...changes: readonly SourceChange[]): PlantedSources {
 const compiled = new Map<string, string>();
 
 function compile(source: string): string {
-  const code = compiled.get(source) ?? transformSync(source, { loader: 'ts', format: 'cjs', target: 'node20' }).code;
+  const code = compiled.get(source) ?? transformSync(source, { loader: 'ts', format: 'cjs', target: 'node26' }).code;
   compiled.set(source, code);
   return code;
 }

@@ -1,18 +1,15 @@
-/** The system tiers run on the Node and the SQLite that the packages carry. */
-import { createRequire } from 'node:module';
+/** The system tiers run on the Node that the packages carry. */
 import { execa } from 'execa';
 import { expect, it } from 'vitest';
 import { PINNED } from '../../tools/release/pinned.mjs';
 import { cleanEnvironment } from './cluster.mjs';
-import { mesoctlPath, projectRoot } from './process.mjs';
+import { mesoctlPath } from './process.mjs';
 
 const NODE_VERSION = PINNED[`node-linux-${process.arch}`].version;
 
-it('runs the tests and the commands that they start on the shipped Node and SQLite', async ({ skip }) => {
+it('runs the tests and the commands that they start on the shipped Node', async ({ skip }) => {
   skip(process.env.npm_lifecycle_event === 'test', "npm test runs on the machine's Node");
   expect(process.versions.node).toBe(NODE_VERSION);
   const { stdout } = await execa(mesoctlPath, ['--version'], { env: cleanEnvironment(), extendEnv: false });
   expect(stdout).toContain(`node-v${NODE_VERSION}`);
-  const sqlite = createRequire(`${projectRoot}/dist/`)('better-sqlite3/package.json');
-  expect(sqlite.version).toBe(PINNED['better-sqlite3'].version);
 });

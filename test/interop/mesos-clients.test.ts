@@ -6,7 +6,6 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
 import { takeScalars } from '../../src/client/index.js';
-import { MACHINE_NODE } from '../../tools/test/shipped-runtime.mjs';
 import { SdkScheduler } from '../e2e/sdk-scheduler.js';
 import { type Json, postJson } from '../harness/api.mjs';
 import { type Cluster, type Daemon, startCluster } from '../harness/cluster.mjs';
@@ -15,6 +14,7 @@ import { FakeHost } from '../harness/fake-host.js';
 import { mesoctlPath } from '../harness/process.mjs';
 import { SecuredCluster } from '../harness/secured-cluster.js';
 import { buildGo } from './go-programs.mjs';
+import { installOlderNode } from './older-node.js';
 import { runClient, TEST_TIMEOUT_MS } from './run-client.js';
 
 vi.setConfig({ testTimeout: TEST_TIMEOUT_MS });
@@ -72,7 +72,7 @@ async function launchTask(name: string): Promise<string> {
 
 test('npm mesos-framework 0.5.3 subscribes, accepts offers and runs tasks to TASK_FINISHED', async () => {
   const args = ['mesos-framework.mjs', cluster.master.address, cluster.scratchDir];
-  const output = await runClient(cluster, MACHINE_NODE, args);
+  const output = await runClient(cluster, await installOlderNode(), args);
   expectTexts(output, 'subscribed as', 'accepted an offer', 'TASK_RUNNING', 'TASK_FINISHED', 'torn down');
 });
 

@@ -11,10 +11,10 @@ import { join } from 'node:path';
 import { execa } from 'execa';
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
 import { startHttpRequest } from '../../src/net/dial.js';
-import { MACHINE_NODE } from '../../tools/test/shipped-runtime.mjs';
 import { type Cluster, cleanEnvironment, type Daemon, startCluster } from '../harness/cluster.mjs';
 import { mesoctlPath, projectRoot, StartedProcess, until } from '../harness/process.mjs';
 import { buildGo } from './go-programs.mjs';
+import { installOlderNode } from './older-node.js';
 import { startPrometheus } from './prometheus-server.js';
 import { runClient, TEST_TIMEOUT_MS } from './run-client.js';
 
@@ -127,7 +127,7 @@ test('mesos-go authenticates over HTTPS as a principal from --credentials', () =
 test('mesos-go follows the redirect of a follower with its credentials', () => runGo('follower', `fw:${token}`));
 
 test('npm mesos-framework 0.5.3 runs tasks through mesoctl proxy', async () => {
-  await runFramework(MACHINE_NODE, ['mesos-framework.mjs', await startProxy(), folder]);
+  await runFramework(await installOlderNode(), ['mesos-framework.mjs', await startProxy(), folder]);
 });
 
 // Clients such as mesos-framework treat each HTTP chunk as one record.
@@ -167,7 +167,7 @@ test('mesoctl proxy sends each record of the event stream as one chunk', async (
 function chunksIn(response: Buffer): Buffer[] {
   const chunks: Buffer[] = [];
   const head = response.indexOf('\r\n\r\n');
-  for (let at = head + 4; head >= 0; ) {
+  for (let at = head + 4; head >= 0;) {
     const end = response.indexOf('\r\n', at);
     const length = Number.parseInt(response.toString('latin1', at, end), 16);
     if (end < 0 || end + 2 + length + 2 > response.length) break;

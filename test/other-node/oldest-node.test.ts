@@ -1,17 +1,15 @@
-/** A secured cluster runs an app on the oldest supported Node, with the SQLite that `npm install` builds for it. */
-import { chmodSync, cpSync, existsSync, mkdtempSync, readFileSync, readlinkSync, rmSync, writeFileSync } from 'node:fs';
+/** A secured cluster runs an app on the oldest supported Node. */
+import { chmodSync, mkdtempSync, readFileSync, readlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { delimiter, dirname, join } from 'node:path';
+import { delimiter, join } from 'node:path';
 import { execa } from 'execa';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { INSTALLED_SQLITE } from '../../tools/test/shipped-runtime.mjs';
 import { cleanEnvironment } from '../harness/cluster.mjs';
 import { installFromConda } from '../harness/conda.js';
 import { projectRoot, sweep } from '../harness/process.mjs';
 import { SecuredCluster } from '../harness/secured-cluster.js';
 import { copyCheckout } from './copy-checkout.js';
 
-const SQLITE = 'node_modules/better-sqlite3';
 const OLDEST = JSON.parse(readFileSync(join(projectRoot, 'package.json'), 'utf8')).engines.node.replace('>=', '');
 
 const scratch = mkdtempSync(join(tmpdir(), 'mesoctl-oldest-node-'));
@@ -21,26 +19,12 @@ let node: string;
 let cluster: SecuredCluster;
 let env: NodeJS.ProcessEnv;
 
-/** Gives the copy the installed SQLite, and compiles it if `npm install` ran on another major version of Node. */
-async function installSqlite(PATH: string): Promise<void> {
-  const installed = existsSync(INSTALLED_SQLITE) ? INSTALLED_SQLITE : join(projectRoot, SQLITE);
-  rmSync(join(checkout, SQLITE));
-  cpSync(installed, join(checkout, SQLITE), { recursive: true });
-  const options = {
-    cwd: join(checkout, SQLITE),
-    env: { PATH, CFLAGS: '-O0', npm_config_nodedir: dirname(dirname(node)) },
-  };
-  const { failed } = await execa(node, ['-e', 'new (require("."))(":memory:")'], { ...options, reject: false });
-  if (failed) await execa('npm', ['run', 'build-release'], options);
-}
-
 beforeAll(async () => {
   const bin = await installFromConda('nodejs', OLDEST);
   const PATH = `${bin}${delimiter}${process.env.PATH}`;
   node = join(bin, 'node');
   chmodSync(scratch, 0o755);
   await copyCheckout(checkout);
-  await installSqlite(PATH);
   // The harness passes its own Node as the launcher's first argument.
   const launcher = ['sh', '-c', 'shift; exec "$0" "$@"', node];
   cluster = await SecuredCluster.start({ daemon: { binPath, launcher }, masterArgs: ['--services'] });

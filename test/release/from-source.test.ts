@@ -13,15 +13,9 @@ vi.setConfig({ testTimeout: isLong ? 40 * 60_000 : 600_000 });
 
 const scratch = mkdtempSync(join(tmpdir(), 'mesoctl-from-source-'));
 const manifest = JSON.parse(readFileSync(join(projectRoot, 'package.json'), 'utf8'));
-// An installation from source uses the machine's Node, which has the headers that SQLite is compiled with.
+// An installation from source uses the machine's Node, which has the headers that node-pty is compiled with.
 const PATH = `${dirname(MACHINE_NODE)}:${process.env.PATH}`;
-// Without optimization, SQLite compiles several times faster.
-const env = cleanEnvironment({
-  PATH,
-  CFLAGS: '-O0',
-  CXXFLAGS: '-O0',
-  npm_config_build_from_source: 'true',
-});
+const env = cleanEnvironment({ PATH });
 const run = (cwd: string, program: string, ...args: string[]) => execa(program, args, { cwd, env, extendEnv: false });
 
 afterAll(() => sweep(scratch));

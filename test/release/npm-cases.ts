@@ -1,4 +1,4 @@
-/** Tests the contents of the npm package, and that it installs and runs on each supported Node. */
+/** Tests the contents of the npm package, and that it installs and runs. */
 import assert from 'node:assert/strict';
 import { existsSync, mkdirSync, readdirSync, readFileSync, realpathSync, rmSync, symlinkSync } from 'node:fs';
 import { dirname, join } from 'node:path';
@@ -7,18 +7,9 @@ import { beforeAll, test } from 'vitest';
 import { linksOf } from '../../tools/release/documents.mjs';
 import { cleanEnvironment } from '../harness/cluster.mjs';
 import { installFromConda } from '../harness/conda.js';
-import { projectRoot } from '../harness/process.mjs';
 import { checkFullScreenTop } from './full-screen-top.js';
 import type { Release } from './make.js';
 import { checkRunsProject } from './run-project.js';
-
-/** The major versions in the README's line "You need Linux, Node 20.19+, 22.14+ or 24+". */
-const README_NODE_MAJORS = [
-  ...(/^You need Linux, Node .*/m.exec(readFileSync(join(projectRoot, 'README.md'), 'utf8'))?.[0] ?? '').matchAll(
-    /(\d+)(?:\.\d+)?\+/g,
-  ),
-].map(([, major]) => Number(major));
-assert.ok(README_NODE_MAJORS.length > 0, 'The README names no version of Node.');
 
 /** `node` resolves with the path of a Node that is new enough for the package. */
 export function declareNpmTests(
@@ -52,23 +43,6 @@ export function declareNpmTests(
 
   test('runs full-screen top', () => checkFullScreenTop(join(prefix, 'bin/mesoctl'), { PATH: path }));
 
-  test.each(README_NODE_MAJORS)('installs and runs a project on Node %i', async (major) => {
-    const programs = await installFromConda('nodejs', major);
-    const [own, PATH] = [join(scratch, `prefix-${major}`), `${programs}:${path}`];
-    // Only Node 20 gets a compiler. It builds SQLite from local headers and unoptimized, which needs no network and little time.
-    const compiler = {
-      PATH: `${PATH}:/usr/bin`,
-      npm_config_build_from_source: 'true',
-      npm_config_nodedir: dirname(programs),
-      CFLAGS: '-O0',
-      CXXFLAGS: '-O0',
-    };
-    await install(own, join(programs, 'node'), major === 20 ? compiler : { PATH });
-    const command = join(own, 'bin/mesoctl');
-    assert.match((await execa(command, ['--version'], { env: { PATH } })).stdout, new RegExp(`node-v${major}\\.`));
-    await checkRunsProject(command, { PATH });
-  });
-
   test('contains no sources or build files, and every page that a page links to', async ({ annotate }) => {
     const names = (readdirSync(installed, { recursive: true }) as string[]).filter(
       (name) => !name.startsWith('node_modules'),
@@ -97,13 +71,11 @@ export function declareNpmTests(
     for (const name of ['zod', '@types/node']) assert.ok(existsSync(join(installed, 'node_modules', name)), name);
   });
 
-  test('asks for a reinstallation when Node 20 runs what a newer Node installed', async () => {
-    const node20 = process.versions.node.startsWith('20.')
-      ? process.execPath
-      : join(await installFromConda('nodejs', 20), 'node');
+  test('asks for a newer Node instead of crashing on Node 20', async () => {
+    const node20 = join(await installFromConda('nodejs', 20), 'node');
     const args = [join(installed, 'bin/mesoctl.js'), 'master', 'start', '--work-dir', join(scratch, 'unused')];
     const ran = await execa(node20, args, { reject: false });
-    assert.match(ran.stderr, /too old for better-sqlite3\nTry: Node 22\.14 or newer; on Node 20, reinstall/);
+    assert.match(ran.stderr, /too old for better-sqlite3\nTry: Node 26 or newer/);
     assert.equal(ran.exitCode, 78);
   });
 

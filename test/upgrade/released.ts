@@ -8,7 +8,6 @@ import { existsSync, mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync
 import { homedir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { promisify } from 'node:util';
-import { isShippedRuntime } from '../../tools/test/shipped-runtime.mjs';
 import { projectRoot } from '../harness/process.mjs';
 
 export interface Release {
@@ -62,6 +61,8 @@ export const RELEASE_CACHE = join(process.env.XDG_CACHE_HOME || join(homedir(), 
 
 /** The devDependencies that a build uses. */
 const BUILD_TOOLS = /^(typescript|esbuild|oclif|@types\/.*)$/;
+/** A release gets these from this checkout, because its own versions predate this Node. Its packages had a newer SQLite too. */
+const NATIVE_ADDONS = ['better-sqlite3', 'node-pty'];
 /** Written last. A directory without this file is the remainder of an interrupted build. */
 const COMPLETE_MARKER = '.complete';
 
@@ -110,7 +111,7 @@ async function build(release: Release, dir: string): Promise<void> {
   const modules = join(dir, 'node_modules');
   const canBorrowPackages = areDependenciesInstalled(dir);
   if (canBorrowPackages) symlinkSync(join(projectRoot, 'node_modules'), modules);
-  else await run(dir, 'npm', 'ci', '--no-audit', '--no-fund');
+  else await installPackages(dir);
   await run(dir, process.execPath, 'tools/build.mjs');
   if (release === RELEASE_0_1) await pointManifestAtBuild(dir);
   // The build asks git for its commit, and an unpacked archive has no repository.
@@ -122,6 +123,14 @@ async function build(release: Release, dir: string): Promise<void> {
     await run(projectRoot, 'cp', '-RL', '--parents', ...runtimePackages(dir), dir);
   }
   writeFileSync(join(dir, COMPLETE_MARKER), '');
+}
+
+async function installPackages(dir: string): Promise<void> {
+  await run(dir, 'npm', 'ci', '--ignore-scripts', '--no-audit', '--no-fund');
+  for (const folder of NATIVE_ADDONS.map((name) => join('node_modules', name))) {
+    rmSync(join(dir, folder), { recursive: true, force: true });
+    await run(projectRoot, 'cp', '-RL', folder, join(dir, folder));
+  }
 }
 
 /** On a Node that can run TypeScript, the tsconfig.json of 0.1.0 makes oclif list the commands of src/ instead of dist/. */
@@ -142,8 +151,7 @@ function areDependenciesInstalled(dir: string): boolean {
   const tools = Object.entries(devDependencies ?? {}).filter(([name]) => BUILD_TOOLS.test(name));
   return [...Object.entries(dependencies ?? {}), ...tools].every(([name, range]) => {
     const installed = join(projectRoot, 'node_modules', name);
-    // The packages of the releases carry a newer SQLite than their package.json names, as those of this checkout do.
-    if (name === 'better-sqlite3' && isShippedRuntime()) return true;
+    if (NATIVE_ADDONS.includes(name)) return true;
     return existsSync(installed) && isWithin(readPackage(installed).version ?? '', range);
   });
 }

@@ -3,21 +3,15 @@
 import { readFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 
-/** A large screen has a few hundred texts. A full cache is emptied, and the next frame refills it. */
-const MAX_CACHE_ENTRIES = 1_000;
 const ROW_OUTPUT = JSON.stringify(join(import.meta.dirname, 'row-output.mjs'));
 const FAST_WIDTH = [`import widestLine from 'widest-line';`, `import { widestLine } from ${ROW_OUTPUT};`];
-const EVICT = `if (cache.size >= ${MAX_CACHE_ENTRIES}) cache.clear();`;
 
 /** Pairs of original and replacement text, by file in ink/build. */
 const PATCHES = {
-  'measure-text.js': [FAST_WIDTH, ['cache.set(', `${EVICT} cache.set(`]],
+  'measure-text.js': [FAST_WIDTH],
   'wrap-text.js': [
-    ['const cache = {};', 'const cache = new Map();'],
-    ['= cache[cacheKey];', '= cache.get(cacheKey);'],
     // After a line that is exactly full, Ink would start the next one with the space between the words.
     ['hard: true,\n        });', String.raw`hard: true }).replaceAll(/\n (?=\S)/g, '\n');`],
-    ['cache[cacheKey] = wrappedText;', `${EVICT} cache.set(cacheKey, wrappedText);`],
   ],
   'render-node-to-output.js': [FAST_WIDTH],
   'renderer.js': [

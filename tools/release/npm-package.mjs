@@ -1,7 +1,6 @@
 // Builds the npm package, which uses the user's Node and includes the SDK types and the supervisors of all
 // architectures. It has no install scripts.
 import { join } from 'node:path';
-import { PINNED } from './pinned.mjs';
 import { copy, listFiles, normalizeTree, readJson, root, run, writeJson } from './shell.mjs';
 
 export async function makeNpmPackage({ out, scratch, unixSeconds }, { program, documents, supervisors }) {
@@ -12,19 +11,18 @@ export async function makeNpmPackage({ out, scratch, unixSeconds }, { program, d
     if (name.endsWith('.d.ts') && !name.startsWith('test/')) copy(join(root, 'dist', name), join(tree, 'dist', name));
   copy(join(root, 'man'), join(tree, 'man'));
   copy(join(root, 'packaging/npm-bin.cjs'), join(tree, 'bin/mesoctl.js'));
-  const { dependencies, exports, man } = readJson(join(root, 'package.json'));
-  const checkoutSqlite = readJson(join(root, 'package-lock.json')).packages['node_modules/better-sqlite3'].version;
+  const { dependencies, engines, exports, man } = readJson(join(root, 'package.json'));
+  const sqlite = readJson(join(root, 'package-lock.json')).packages['node_modules/better-sqlite3'].version;
   writeJson(join(tree, 'package.json'), {
     ...readJson(join(program, 'package.json')),
-    engines: { node: '^20.19 || ^22.14 || >=23.6' },
+    engines,
     bin: { mesoctl: 'bin/mesoctl.js' },
     exports,
     man,
     dependencies: {
-      // npm picks the newest version whose `engines` match. The pinned one is prebuilt, but does not load on Node 20.
-      'better-sqlite3': `${checkoutSqlite} || ${PINNED['better-sqlite3'].version}`,
+      'better-sqlite3': sqlite,
       // The declarations of the SDK import these two. A project's own version of the Node types must satisfy the range.
-      '@types/node': '>=20.19',
+      '@types/node': '>=26',
       zod: dependencies.zod,
     },
   });

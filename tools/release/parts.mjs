@@ -13,7 +13,6 @@ import { copy, listFiles, readJson, root, run, write, writeJson } from './shell.
  * reproducible.
  */
 const NOT_RELEASED = /^(test|supervisor)\/|(^|\/)\.|\.code$|\.d\.ts$/;
-const SQLITE_FILES = ['package.json', 'LICENSE', 'lib', 'prebuilds', 'deps/sqlite3/sqlite3.h'];
 
 /**
  * Resolves with:
@@ -32,7 +31,7 @@ export async function gatherParts(job, kinds) {
   const parts = {
     program: copyProgram(job),
     documents: copyDocuments(join(scratch, 'documents')),
-    sqlite: await fetchPinned('better-sqlite3', SQLITE_FILES, scratch),
+    sqlite: join(root, 'node_modules/better-sqlite3'),
     supervisors: {},
     nodes: {},
   };

@@ -14,7 +14,7 @@ const OUTDIR = join(root, 'node_modules/.mesoctl-sources-compiled');
 
 const OPTIONS = {
   format: 'esm',
-  target: 'node20',
+  target: 'node26',
   jsx: 'automatic',
   sourcemap: 'inline',
   sourcesContent: false,

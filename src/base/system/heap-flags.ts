@@ -8,9 +8,6 @@ import { isSea } from 'node:sea';
 /** Holds the operator's NODE_OPTIONS across the restart. */
 const SAVED_OPTIONS_ENV = 'MESOCTL_SAVED_NODE_OPTIONS';
 
-/** Node has `execve` since 22.15. */
-type Process = NodeJS.Process & { execve?(file: string, args: readonly string[], env: NodeJS.ProcessEnv): never };
-
 /** Returns the flags that size the heap and the pool of GC threads for this machine, except those that `nodeOptions` sets. */
 export function masterHeapFlags(nodeOptions = ''): string[] {
   const mib = usableMemoryBytes() / 2 ** 20;
@@ -47,7 +44,7 @@ export function usableMemoryBytes(): number {
  * NODE_OPTIONS, because the single executable accepts them nowhere else. Child processes do not inherit them.
  */
 export function restartMasterWithHeapFlags(): void {
-  const { argv, argv0, env, execArgv, execPath, execve } = process as Process;
+  const { argv, argv0, env, execArgv, execPath, execve } = process;
   // An IPC channel to the parent, such as that of a process manager, would not survive the restart.
   if (!isMasterStart() || process.platform !== 'linux' || process.send !== undefined) return;
   const { NODE_OPTIONS: options = '', [SAVED_OPTIONS_ENV]: saved } = env;

@@ -1,4 +1,4 @@
-/** Parses fixed-offset time zones, which Node 20's `Intl` does not support. */
+/** Parses fixed-offset time zones, most forms of which `Intl` does not accept. */
 
 const OFFSET = /^(?:GMT|UTC?)?([+-])(\d\d?)(?::?([0-5]\d))?$/;
 const MAX_OFFSET_MINUTES = 14 * 60;

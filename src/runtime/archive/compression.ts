@@ -4,7 +4,7 @@
  */
 import { pipeline } from 'node:stream';
 import { pipeline as feed } from 'node:stream/promises';
-import * as zlib from 'node:zlib';
+import { createGunzip, createZstdDecompress } from 'node:zlib';
 import { startProcess } from '../process/start-process.js';
 import { describeSystemError } from '../util/system-error.js';
 import { ArchiveFailure } from './archive-failure.js';
@@ -43,20 +43,11 @@ export function detectCompression(head: Buffer): Compression | undefined {
  */
 export function decompress(source: ByteStream, compression: Compression | undefined): ByteStream {
   if (compression === undefined) return source;
-  const input = compression === 'zstd' ? splitZstdFrames(source) : source;
-  const decompressor =
-    compression === 'gzip' ? zlib.createGunzip(STREAM_OPTIONS) : compression === 'zstd' ? createZstd() : undefined;
-  if (decompressor === undefined) return decompressWith(compression, input);
   // Pipeline errors surface through the returned stream.
-  return pipeline(input, decompressor, () => undefined);
-}
-
-/** Returns a zstd decompressor, or undefined before Node 22.15. */
-function createZstd(): zlib.Gunzip | undefined {
-  const { createZstdDecompress } = zlib as {
-    readonly createZstdDecompress?: (options: { readonly chunkSize: number }) => zlib.Gunzip;
-  };
-  return createZstdDecompress?.(STREAM_OPTIONS);
+  if (compression === 'gzip') return pipeline(source, createGunzip(STREAM_OPTIONS), () => undefined);
+  if (compression === 'zstd')
+    return pipeline(splitZstdFrames(source), createZstdDecompress(STREAM_OPTIONS), () => undefined);
+  return decompressWith(compression, source);
 }
 
 async function* decompressWith(program: string, source: ByteStream): AsyncGenerator<Buffer> {

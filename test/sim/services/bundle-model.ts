@@ -35,7 +35,7 @@ export async function bundleModel<Scenario, Outcome>(
     write: false,
     format: 'cjs',
     platform: 'node',
-    target: 'node20',
+    target: 'node26',
     supported: { 'object-rest-spread': false },
     packages: 'external',
     logLevel: 'error',

@@ -1,5 +1,5 @@
 /** Archive variants that GNU tar, Go's archive/tar or libarchive accept. GNU tar itself writes those that it can. */
-import { execFileSync, spawnSync } from 'node:child_process';
+import { execFileSync } from 'node:child_process';
 import {
   closeSync,
   lstatSync,
@@ -14,7 +14,7 @@ import {
 } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import zlib, { crc32, gzipSync } from 'node:zlib';
+import { crc32, gzipSync } from 'node:zlib';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { SandboxTreeWriter } from '../../../src/runtime/fetcher/sandbox-tree.js';
 import { unpackArchive } from '../../../src/runtime/fetcher/unpack.js';
@@ -127,10 +127,7 @@ describe('tar archives of other writers', () => {
   });
 });
 
-// These tests are for the decompressor of Node 22 and later, on which the `io` tier runs this file. Node 20 uses the program.
-const hasZstd = 'createZstdDecompress' in zlib || spawnSync('zstd', ['--version']).status === 0;
-
-describe.runIf(hasZstd)('zstd (needs Node 22.15 or the zstd program)', () => {
+describe('zstd', () => {
   const plain = tar([FILE]);
   const frames = [plain.subarray(0, 515), Buffer.alloc(0), plain.subarray(515)].map(zstdFrame);
 
@@ -150,7 +147,7 @@ describe.runIf(hasZstd)('zstd (needs Node 22.15 or the zstd program)', () => {
   });
 
   test('rejects a frame that is truncated between two tar entries', async () => {
-    await expect(unpack(zstdFrame(plain).subarray(0, -1024))).rejects.toThrow(/truncated|zstd failed to decompress/);
+    await expect(unpack(zstdFrame(plain).subarray(0, -1024))).rejects.toThrow(/truncated/);
   });
 });
 
