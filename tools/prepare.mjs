@@ -27,7 +27,7 @@ function restoreTarget() {
 
 function installDependencies() {
   const local = ['--global=false', '--location=project', '--prefix', root];
-  // The build needs no native addon, and the outer command compiles its own SQLite.
+  // The build needs no native addon.
   const scripts = isTemporaryClone ? ['--ignore-scripts'] : [];
   const args = [env.npm_execpath, 'ci', '--include=dev', '--no-audit', ...local, ...scripts];
   execFileSync(process.execPath, args, { cwd: root, stdio: 'inherit' });

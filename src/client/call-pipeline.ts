@@ -200,7 +200,7 @@ export class CallPipeline {
       this.#isConnected = true;
       this.#flush();
     });
-    socket.on('data', (chunk) => {
+    socket.on('data', (chunk: Buffer) => {
       const error = reader.push(chunk);
       if (error !== undefined) socket.destroy(error);
       if (responses.length > 0) this.#onResponses(responses.splice(0));

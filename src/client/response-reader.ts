@@ -57,7 +57,7 @@ export class HttpResponseReader {
 
   /** Parses a chunk. Returns an error if it is not valid HTTP. */
   push(chunk: Buffer): Error | undefined {
-    for (let at = 0; at < chunk.length; ) {
+    for (let at = 0; at < chunk.length;) {
       const cached = this.#isAtStart ? this.#cached : undefined;
       if (cached?.bytes.compare(chunk, at, Math.min(at + cached.bytes.length, chunk.length)) === 0) {
         at += cached.bytes.length;

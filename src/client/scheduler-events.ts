@@ -26,8 +26,7 @@ export type SchedulerEvent =
 
 /** Events as the server sends them. ERROR is terminal, so the client throws it instead of yielding it. */
 export type WireSchedulerEvent =
-  | Exclude<SchedulerEvent, Disconnected>
-  | { readonly type: 'ERROR'; readonly message: string };
+  Exclude<SchedulerEvent, Disconnected> | { readonly type: 'ERROR'; readonly message: string };
 
 export function toSchedulerEvent(event: scheduler.Event): WireSchedulerEvent | Rejection {
   switch (event.type) {

@@ -8,8 +8,7 @@ import type * as mesos from '../wire/gen/mesos.js';
 
 /** The exit status or terminating signal of a task's process. */
 export type ProcessEnd =
-  | { readonly kind: 'exited'; readonly exitStatus: number }
-  | { readonly kind: 'signaled'; readonly signal: number };
+  { readonly kind: 'exited'; readonly exitStatus: number } | { readonly kind: 'signaled'; readonly signal: number };
 
 /** Signal numbers by their glibc strsignal(3) description. Real-time signals are parsed separately. */
 const SIGNAL_OF_NAME: Readonly<Record<string, number>> = {

@@ -119,7 +119,7 @@ async function feed(sink: ServerResponse | Gzip, parts: readonly BodyPart[]): Pr
   let filled = 0;
   for (const part of parts)
     for (const text of part instanceof LazyBodyPart ? part.latin1Texts : part.texts) {
-      for (let from = 0; from < text.length; ) {
+      for (let from = 0; from < text.length;) {
         const written = buffer.write(from === 0 ? text : text.slice(from), filled, 'latin1');
         filled += written;
         from += written;

@@ -65,7 +65,7 @@ export class Router {
   find(path: string): FoundRoute | undefined {
     let rest = withoutTrailingSlashes(this.#withoutProcessName(path));
     if (rest === '') rest = '/';
-    for (const requested = rest; ; ) {
+    for (const requested = rest; ;) {
       const route = this.#routes.get(rest);
       if (route !== undefined && (rest === requested || route.isExact !== true)) return { route, routePath: rest };
       // Skip prefixes longer than any route, because a path may have thousands of components.

@@ -503,7 +503,7 @@ function destroySocket(this: Socket): void {
 
 /**
  * A request that ignores an offer to switch to HTTP/2. Java's HttpClient and `curl --http2` send `Upgrade: h2c` with
- * ordinary requests, and Mesos serves them over HTTP/1.1. Node 20 gives every request with that header to the `upgrade`
+ * ordinary requests, and Mesos serves them over HTTP/1.1. By default, Node gives every request with that header to the `upgrade`
  * listener, without its body, and decides that by this property alone.
  */
 class IncomingRequest extends IncomingMessage {

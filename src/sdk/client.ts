@@ -144,7 +144,7 @@ export class Client {
   async *events(
     query: Pick<RequestOf<'listEvents'>, 'after' | 'project'> & CallOptions = {},
   ): AsyncGenerator<native.EventPage, never> {
-    for (let { after } = query; ; ) {
+    for (let { after } = query; ;) {
       const page = await this.api.listEvents({ after, project: query.project, wait: `${LONG_POLL_MS}ms` }, query);
       after = page.cursor;
       if (page.reset || page.events.length > 0) yield page;
@@ -265,7 +265,7 @@ async function readAllPages<Item>(
   read: (page: { after: string | undefined }) => Promise<{ items: readonly Item[]; next?: string | undefined }>,
 ): Promise<Item[]> {
   const all: Item[] = [];
-  for (let after: string | undefined; ; ) {
+  for (let after: string | undefined; ;) {
     const { items, next } = await read({ after });
     all.push(...items);
     if (next === undefined) return all;

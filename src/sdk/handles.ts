@@ -90,7 +90,7 @@ export class Run {
   async report(options?: CallOptions): Promise<RunResource> {
     const { next, ...run } = await this.#api.getRun({ id: this.id }, options);
     const tasks = [...run.tasks];
-    for (let after = next; after !== undefined; ) {
+    for (let after = next; after !== undefined;) {
       const page = await this.#api.getRun({ id: this.id, after }, options);
       tasks.push(...page.tasks);
       after = page.next;
@@ -133,7 +133,7 @@ export class Run {
 
 export async function* readLog(api: Api, task: string, options: LogOptions): AsyncGenerator<Uint8Array, void> {
   const { follow = false, stream } = options;
-  for (let { offset } = options; ; ) {
+  for (let { offset } = options; ;) {
     const part = await api.readLog({ task, stream, offset, wait: `${follow ? LONG_POLL_MS : 0}ms` }, options);
     const gap = part.offset - (offset ?? 0);
     if (gap > 0)

@@ -93,7 +93,7 @@ export class SimulatedFramework implements SimulatedScheduler, WorkloadOwner {
 
   #launchFrom(offer: OpenOffer): void {
     let tooLarge: Resources | undefined;
-    for (let at = 0; at < this.#queue.length; ) {
+    for (let at = 0; at < this.#queue.length;) {
       const job = this.#queue[at] as SimulatedJob;
       if (job.waiting === 0) {
         this.#queue.splice(at, 1);

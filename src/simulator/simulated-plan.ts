@@ -54,7 +54,7 @@ export class SimulatedPlan {
       at: excludedIds.includes(id) ? Infinity : -1,
     }));
     const planned: string[] = [];
-    for (let fromMs = this.nowMs; fromMs < Infinity && planned.length < count * nodes; ) {
+    for (let fromMs = this.nowMs; fromMs < Infinity && planned.length < count * nodes;) {
       for (const lane of lanes) if (lane.at <= fromMs) lane.at = lane.free.earliest(need, durationMs, fromMs);
       lanes.sort((a, b) => a.at - b.at || a.free.compareFullness(b.free));
       const startMs = this.#withinLimitsFrom(work, lanes[nodes - 1]?.at ?? Infinity);

@@ -55,7 +55,7 @@ export class Simulation implements SimulatedCluster {
   /** Advances to virtual time `untilMs`. Splitting a run into several calls does not change the result. */
   advance(untilMs: number): void {
     const endMs = Math.min(untilMs, this.scenario.durationMs);
-    for (let next = this.#timers.nextDeadlineMs(); next !== undefined && next <= endMs; ) {
+    for (let next = this.#timers.nextDeadlineMs(); next !== undefined && next <= endMs;) {
       this.nowMs = next;
       runDueTimers(this.#timers, next);
       this.#allocateWhatIsDue();

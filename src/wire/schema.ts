@@ -4,17 +4,7 @@
  * optional, repeated and map fields are `undefined`, never null.
  */
 export type ScalarName =
-  | 'double'
-  | 'float'
-  | 'int32'
-  | 'uint32'
-  | 'sint32'
-  | 'int64'
-  | 'uint64'
-  | 'sint64'
-  | 'bool'
-  | 'string'
-  | 'bytes';
+  'double' | 'float' | 'int32' | 'uint32' | 'sint32' | 'int64' | 'uint64' | 'sint64' | 'bool' | 'string' | 'bytes';
 
 export type FieldLabel = 'required' | 'optional' | 'repeated' | 'map';
 

@@ -49,7 +49,7 @@ async function json(path: string, body?: object) {
 /** Reads a log to its end mark. `start` is the offset of the first byte that the agent still has. */
 async function readLog(task: string) {
   const parts: { readonly text: string; readonly start: number }[] = [];
-  for (let offset = '0'; ; ) {
+  for (let offset = '0'; ;) {
     const { headers, status, text } = await send(`logs/${task}?offset=${offset}&wait=60s`);
     expect(status, text).toBe(200);
     parts.push({ text, start: Number(headers.get('mesoctl-offset')) });

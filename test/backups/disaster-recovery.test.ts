@@ -148,7 +148,7 @@ step('it is backed up under pgbench, and then every machine is destroyed', async
     await follow('Before the disaster');
     transactions.afterBackup = await audit();
     await until('pgbench commits more', async () => (await audit()) > transactions.afterBackup, WAIT);
-    expect(bench.exitCode).toBeNull();
+    expect(bench.nodeChildProcess.exitCode).toBeNull();
     await Promise.all(Array.from(shells.values(), (shell) => shell.stop()));
     for (const { home } of shells.values()) rmSync(home, { recursive: true });
   } finally {

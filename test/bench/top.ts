@@ -95,7 +95,7 @@ async function measureMemory(top: PtyProgram, minutes: number): Promise<void> {
   let step = 0;
   for (let period = 1; period <= MEMORY_PERIODS; period++) {
     const samples: number[] = [];
-    for (const endMs = performance.now() + periodMs; performance.now() < endMs; ) {
+    for (const endMs = performance.now() + periodMs; performance.now() < endMs;) {
       top.raw = '';
       top.type(TOUR[step++ % TOUR.length] ?? '');
       await pause(1_000);

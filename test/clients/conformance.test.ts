@@ -294,9 +294,10 @@ step('the example framework runs its 100 tasks through a failover, and removes i
       const { tasks = [] } = await operator.getTasks();
       const isOwn = ({ framework_id, resources }: Json) =>
         !earlier?.includes(framework_id.value) && resources[0].allocation_info.role === name;
-      return tasks.some(isOwn) || example.exitCode !== null;
+      return tasks.some(isOwn) || example.nodeChildProcess.exitCode !== null;
     });
-    if (example.exitCode !== null) throw new Error(`The example ended early: ${(await example).stderr}`);
+    if (example.nodeChildProcess.exitCode !== null)
+      throw new Error(`The example ended early: ${(await example).stderr}`);
     example.kill('SIGSTOP');
     return { example };
   });

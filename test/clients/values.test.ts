@@ -5,7 +5,7 @@ import { createServer } from 'node:https';
 import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import type { mesos } from '../../src/client/index.js';
 import { RemainingOffer } from '../../src/client/remaining-offer.js';
@@ -55,7 +55,7 @@ const need = fc.record({
   ...{ cpus: amount(2000), mem: amount(2000), disk: fc.constantFrom(0, 0.5), gpus: fc.constantFrom(0, 1) },
   ports: fc.array(fc.constantFrom(0, 0, 0, 100, 100, 101, 106, 110), { maxLength: 3 }),
 });
-const OFFERS = fc.sample(
+const OFFERS = await fc.sample(
   fc.record({
     resources: fc
       .tuple(portRanges, ...['mem', 'gpus', 'cpus', 'disk'].map(scalars))

@@ -29,7 +29,7 @@ const tasks = commands.map((value, at) => ({
 }));
 const operation = { type: 'LAUNCH_GROUP', launch_group: { executor, task_group: { tasks } } };
 await scheduler.call({ type: 'ACCEPT', accept: { offer_ids: [offer.id], operations: [operation] } });
-for (let ended = 0, seen = 0; ended < tasks.length; ) {
+for (let ended = 0, seen = 0; ended < tasks.length;) {
   const updates = scheduler.events.filter((event) => event.type === 'UPDATE');
   for (const { update } of updates.slice(seen)) {
     const { status } = update;

@@ -34,7 +34,7 @@ const tasks = Object.entries(containers).map(([name, container]) => ({
 await scheduler.launch([offer], tasks);
 const heard = new Set();
 for (const { name } of tasks)
-  for (let isOver = false; !isOver; ) {
+  for (let isOver = false; !isOver;) {
     const isNext = ({ update: { status } }) => status.task_id.value === name && !heard.has(status.uuid);
     const { status } = (await scheduler.waitFor('UPDATE', isNext)).update;
     heard.add(status.uuid);

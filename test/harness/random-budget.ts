@@ -2,7 +2,7 @@
  * A CPU time budget for random tests. A property stops after its `numRuns` cases or when its budget is spent,
  * whichever comes first. CPU time is used instead of elapsed time, so a busy machine checks as many cases as an idle one.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 /** The budget of each property in ms. MESOCTL_RANDOM_BUDGET_MS sets another; `npm run test:long` has none. */
 const DEFAULT_BUDGET_MS = 100;

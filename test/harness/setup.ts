@@ -2,7 +2,7 @@
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { connect, type Socket } from 'node:net';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterAll, expect, inject, vi } from 'vitest';
 import { cpuBudget, randomBudgetMs } from './random-budget.js';
 

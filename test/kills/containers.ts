@@ -53,7 +53,7 @@ export class Containers {
 
   async #await(id: string): Promise<void> {
     const dir = join(this.dir, id);
-    for (const began = performance.now(); performance.now() - began < RECORD_MS && existsSync(dir); ) {
+    for (const began = performance.now(); performance.now() - began < RECORD_MS && existsSync(dir);) {
       const record = findContainerRecord(dir);
       if (record !== undefined) {
         const sequence = sequenceOf(executorOf(record));

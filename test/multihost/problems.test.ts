@@ -71,7 +71,7 @@ for (const [index, { incidents, masters }] of (isLong ? CLUSTERS : [{ incidents:
     beforeAll(() => site.start(masters), TIMEOUT_MS);
     afterAll(() => site.stop(), TIMEOUT_MS);
     for (const incident of incidents)
-      test(incident.join(' + '), { concurrent: false, sequential: true, timeout: TIMEOUT_MS }, () =>
+      test(incident.join(' + '), { concurrent: false, timeout: TIMEOUT_MS }, () =>
         play(
           site,
           incident.map((name) => CAUSES[name]),

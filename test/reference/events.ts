@@ -3,7 +3,7 @@
  * Each number is interpreted against the current state when its event runs (such as "the third outstanding offer"), so
  * a shrunk sequence is still valid.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { TrackedAllocation } from '../golden/allocator/interpreter.js';
 import { CROWD_EVENTS } from './crowd.js';
 import { isAncestor, isQuotaResource } from './rules.js';

@@ -4,7 +4,7 @@
  * reference's output. Where the reference has no output, the script marks the actual output as wrong, so that it fails
  * until it is corrected.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { isRejection } from '../../src/base/rejection.js';
 import type {
   AllocationResult,
@@ -94,12 +94,19 @@ export interface Search {
 }
 
 /** Runs random sequences until one fails, and returns the failure as a golden script. Returns undefined if all pass. */
-export function findViolation({ sequences, runs, terms, seed, shrinks, hasBudget }: Search): string | undefined {
+export async function findViolation({
+  sequences,
+  runs,
+  terms,
+  seed,
+  shrinks,
+  hasBudget,
+}: Search): Promise<string | undefined> {
   const property = fc.property(sequences, fc.integer({ min: 1, max: 9 }), fc.nat(1000), (moves, budget, ownSeed) => {
     play(moves, terms(budget, ownSeed));
   });
   const parameters = { numRuns: runs, endOnFailure: !shrinks, plugins: hasBudget === true ? [] : [withoutBudget] };
-  const result = fc.check(property, seed === undefined ? parameters : { ...parameters, seed });
+  const result = await fc.check(property, seed === undefined ? parameters : { ...parameters, seed });
   if (!result.failed) return undefined;
   const told = result.errorInstance instanceof Error ? result.errorInstance.message : String(result.errorInstance);
   return `sequence ${result.numRuns} of ${runs} (seed ${result.seed}, path ${result.counterexamplePath}):\n${told}`;
@@ -324,7 +331,7 @@ function allSlices(
 ): Decisions {
   const offers: OfferDecision[] = [];
   const inverseOffers: InverseOfferDecision[] = [];
-  for (let more = true; more; ) {
+  for (let more = true; more;) {
     const result = allocator.allocate(agentIds, nowMs, budget);
     offers.push(...result.offers);
     inverseOffers.push(...result.inverseOffers);

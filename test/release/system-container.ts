@@ -71,7 +71,7 @@ export class SystemContainer {
     );
     this.#machine = machine;
     const probe = async () => {
-      if (machine.exitCode !== null) throw new Error(`${this.name} exited: ${(await machine).stderr}`);
+      if (machine.nodeChildProcess.exitCode !== null) throw new Error(`${this.name} exited: ${(await machine).stderr}`);
       return existsSync(join(this.#cgroup, 'init.scope'));
     };
     await this.#until(`systemd is running in ${this.name}`, probe);
@@ -95,7 +95,7 @@ export class SystemContainer {
   async shutDown(verb: 'poweroff' | 'reboot' = 'reboot'): Promise<void> {
     // The shutdown may kill systemctl before it reports success.
     await this.run(`systemctl ${verb}`).catch(() => '');
-    await this.#until(`${this.name} is off`, () => this.#machine?.exitCode !== null);
+    await this.#until(`${this.name} is off`, () => this.#machine?.nodeChildProcess.exitCode !== null);
     await this.powerOff();
   }
 

@@ -154,7 +154,8 @@ export class SystemGuest {
 
   async #next(what: string): Promise<string> {
     const probe = async () => {
-      if (this.#machine?.exitCode !== null) throw new Error(`QEMU exited: ${(await this.#machine)?.stderr}`);
+      if (this.#machine?.nodeChildProcess.exitCode !== null)
+        throw new Error(`QEMU exited: ${(await this.#machine)?.stderr}`);
       return this.#lines.shift();
     };
     const explain = () => readFileSync(join(this.directory, 'console'), 'utf8').slice(-3000);

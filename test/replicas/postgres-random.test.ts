@@ -34,7 +34,7 @@ describeLong('PostgreSQL under Patroni', () => {
   test('loses no row in random faults', { timeout: DURATION_MS + TIMEOUT.timeout }, async ({ annotate }) => {
     const random = seededRandom(testSeed());
     const pick = <T>(items: readonly T[]) => items[Math.floor(random.next() * items.length)] as T;
-    for (const endMs = Date.now() + DURATION_MS; Date.now() < endMs; ) {
+    for (const endMs = Date.now() + DURATION_MS; Date.now() < endMs;) {
       const [name, fault] = pick(Object.entries(FAULTS));
       const [primary, leader] = [await shop.primaryMachine(), await shop.site.schedulerMachine()];
       const [machine, durationMs] = [pick([primary, ...MACHINES]), pick(PARTITION_MS)];

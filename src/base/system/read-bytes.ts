@@ -18,7 +18,7 @@ export function readFileUpTo(path: string, maxBytes: number): Buffer | undefined
   const buffer = Buffer.allocUnsafe(maxBytes + 1);
   const file = openSync(path, 'r');
   try {
-    for (let size = 0; size <= maxBytes; ) {
+    for (let size = 0; size <= maxBytes;) {
       const count = readSync(file, buffer.subarray(size));
       if (count === 0) return buffer.subarray(0, size);
       size += count;

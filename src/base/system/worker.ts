@@ -11,8 +11,8 @@ import { Worker, type WorkerOptions } from 'node:worker_threads';
  */
 export function openWorker(moduleUrl: string, name: string, options: WorkerOptions = {}): Worker {
   if (!moduleUrl.endsWith('.ts')) return new Worker(new URL(`./${name}.js`, moduleUrl), options);
-  // This path only runs from source, where dev dependencies are installed. In Node 20 a loader passed with `--import`
-  // does not apply to worker threads, so the thread registers it before loading its file.
+  // This path only runs from source, where dev dependencies are installed. The thread registers their loader itself,
+  // because its parent may have been started without one.
   const loader = pathToFileURL(
     createRequire(moduleUrl)
       .resolve('tsx/esm/api')

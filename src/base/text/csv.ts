@@ -32,7 +32,7 @@ export function parseCsv(text: string): CsvTable {
   let separator = named;
   let cell = cellPattern(separator ?? ',');
   let line = named === undefined ? 1 : 2;
-  for (let at = firstLine.length; at < text.length; ) {
+  for (let at = firstLine.length; at < text.length;) {
     const end = endOfLine(text, at);
     const start = text.slice(at, end).trim();
     if (start === '' || isComment(start)) {

@@ -12,7 +12,7 @@ const ESCAPES: Readonly<Record<string, string>> = { n: '\n', r: '\r', t: '\t' };
 /** Returns the entries in `--env` syntax: NAME=VALUE, or NAME to copy the user's own value. */
 export function parseEnvFile(text: string): readonly string[] | Rejection {
   const pairs: string[] = [];
-  for (let at = 0; at < text.length; ) {
+  for (let at = 0; at < text.length;) {
     const rest = text.slice(at);
     const ignored = /^\s*(?:#.*)?(?:\n|$)/.exec(rest)?.[0];
     if (ignored !== undefined) {

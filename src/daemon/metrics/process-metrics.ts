@@ -5,7 +5,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import {
   constants,
-  type IntervalHistogram,
+  type ELDHistogram,
   monitorEventLoopDelay,
   type PerformanceEntry,
   PerformanceObserver,
@@ -25,7 +25,7 @@ const GC_KINDS: ReadonlyMap<number, string> = new Map([
 type Collection = PerformanceEntry & { readonly detail?: { readonly kind: number } };
 
 interface Watch {
-  readonly delays: IntervalHistogram;
+  readonly delays: ELDHistogram;
   readonly collections: ReadonlyMap<string, Histogram>;
   /** Longest GC pause since the last scrape. */
   longestCollectionMs: number;
@@ -76,7 +76,7 @@ function exposeMemory(into: Exposition): void {
   into.add('nodejs_external_memory_bytes', 'Memory held by JavaScript objects outside the V8 heap.', external);
 }
 
-function exposeEventLoop(into: Exposition, delays: IntervalHistogram): void {
+function exposeEventLoop(into: Exposition, delays: ELDHistogram): void {
   const add = (what: string, help: string, nanoseconds: number) => {
     // Subtract the sampling interval, which is not lag. Before the first sample, the value is NaN.
     const seconds = Math.max(0, nanoseconds / 1e9 - SAMPLE_INTERVAL_MS / 1000);

@@ -11,14 +11,7 @@ import { type Action, FULL_VISIBILITY_ACTIONS } from '../../security/rules/actio
  * `readwrite` does, and otherwise accepts them optionally. `agents` is for the agent link.
  */
 export type Realm =
-  | 'open'
-  | 'readonly'
-  | 'readwrite'
-  | 'extension'
-  | 'scheduler'
-  | 'executor'
-  | 'resource-provider'
-  | 'agents';
+  'open' | 'readonly' | 'readwrite' | 'extension' | 'scheduler' | 'executor' | 'resource-provider' | 'agents';
 
 export type RequiredPermission =
   /** Any caller that the realm accepts. */

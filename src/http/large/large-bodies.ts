@@ -87,7 +87,7 @@ export class LargeBodyDecoder {
   #open(): Worker {
     const worker = openWorker(import.meta.url, 'decode-worker', { name: 'large bodies' });
     worker.on('message', (reply: DecodeReply) => this.#takeWaiting()?.resolve(reply));
-    worker.on('error', (error) => worker === this.#worker && this.#stopWorker(error));
+    worker.on('error', (error: Error) => worker === this.#worker && this.#stopWorker(error));
     worker.on('exit', () => worker === this.#worker && this.#stopWorker(new Error('the decode worker exited')));
     worker.unref();
     return worker;

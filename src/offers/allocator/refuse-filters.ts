@@ -75,7 +75,7 @@ export class RefuseFilters {
 
   /** Adds a filter. If one filter covers another in both resources and duration, only the covering one is kept. */
   add(client: number, agent: number, refused: Resources, untilMs: number, decline?: DeclineRecord): void {
-    for (let id = this.#first(client, agent); id !== NONE; ) {
+    for (let id = this.#first(client, agent); id !== NONE;) {
       const next = this.#nextMatch(id, client, agent);
       if ((this.#untilMs[id] ?? 0) <= untilMs && refused.contains(this.#resourcesOf(id))) this.#remove(id);
       else if ((this.#untilMs[id] ?? 0) >= untilMs && this.#resourcesOf(id).contains(refused)) return;
@@ -125,7 +125,7 @@ export class RefuseFilters {
   }
 
   removeClient(client: number): void {
-    for (let id = this.#firstOfClient[client] ?? NONE; id !== NONE; ) {
+    for (let id = this.#firstOfClient[client] ?? NONE; id !== NONE;) {
       const next = this.#nextOfClient[id] ?? NONE;
       this.#remove(id);
       id = next;
@@ -136,7 +136,7 @@ export class RefuseFilters {
   removeAgent(agent: number, clients: number): void {
     for (let client = 0; client < clients && this.#isFiltered(agent); client++) {
       if ((this.#firstOfClient[client] ?? NONE) === NONE) continue;
-      for (let id = this.#first(client, agent); id !== NONE; ) {
+      for (let id = this.#first(client, agent); id !== NONE;) {
         const next = this.#nextMatch(id, client, agent);
         this.#remove(id);
         id = next;

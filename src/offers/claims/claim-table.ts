@@ -288,7 +288,7 @@ export class ClaimTable implements AllocatorClaims {
   ): ClaimDecisions & { readonly done: boolean } {
     this.#advanceTo(nowMs);
     this.#pass ??= this.#runPass(agentIds);
-    for (let cost = 0; this.#pass !== undefined && cost < budget; ) {
+    for (let cost = 0; this.#pass !== undefined && cost < budget;) {
       const next = this.#pass.next();
       if (next.done === true) this.#pass = undefined;
       else cost += next.value;

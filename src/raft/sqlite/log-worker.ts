@@ -6,7 +6,7 @@
  * Invariants: no reply claims durability before `commit` has returned. After the first failure, every request gets
  * `failed`.
  */
-import { type MessagePort, receiveMessageOnPort, type TransferListItem } from 'node:worker_threads';
+import { type MessagePort, receiveMessageOnPort, type Transferable } from 'node:worker_threads';
 import { unreachable } from '../../base/assert.js';
 import { toPlainError } from '../../base/plain-error.js';
 import type { LogStore } from './log-store.js';
@@ -255,7 +255,7 @@ class LogWorker {
     if (request.kind === 'close') this.#port.close();
   }
 
-  #post(reply: LogWorkerReply, transfer: readonly TransferListItem[] = []): void {
+  #post(reply: LogWorkerReply, transfer: Transferable[] = []): void {
     this.#port.postMessage(reply, transfer);
   }
 }

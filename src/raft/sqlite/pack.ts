@@ -38,7 +38,7 @@ export function packIntoOneBuffer(parts: readonly Uint8Array[]): {
  * Returns the transfer list for `bytes`: its buffer if the view covers all of it. Otherwise the list is empty and the
  * data is cloned.
  */
-export function toTransferList(bytes: Uint8Array): readonly ArrayBuffer[] {
+export function toTransferList(bytes: Uint8Array): ArrayBuffer[] {
   const { buffer } = bytes;
   return buffer instanceof ArrayBuffer && buffer.byteLength === bytes.byteLength ? [buffer] : [];
 }

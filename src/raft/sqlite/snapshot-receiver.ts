@@ -48,7 +48,7 @@ export class SnapshotReceiver {
     if (offset === 0) this.#begin(snapshot.id);
     const receiving = this.#receiving;
     assert(receiving?.id === snapshot.id && receiving.bytes === offset, 'snapshot chunks must be written in order');
-    for (let done = 0; done < data.length; )
+    for (let done = 0; done < data.length;)
       done += writeSync(receiving.descriptor, data, done, data.length - done, offset + done);
     fdatasyncSync(receiving.descriptor);
     receiving.bytes += data.length;

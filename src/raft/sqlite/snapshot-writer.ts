@@ -127,7 +127,7 @@ async function seal(job: SnapshotJob, format: number): Promise<SnapshotFileInfo>
     const databaseBytes = (await handle.stat()).size;
     const hash = createHash('sha256');
     const block = Buffer.alloc(SNAPSHOT_IO_BLOCK_BYTES);
-    for (let at = 0; at < databaseBytes; ) {
+    for (let at = 0; at < databaseBytes;) {
       const { bytesRead } = await handle.read(block, 0, SNAPSHOT_IO_BLOCK_BYTES, at);
       if (bytesRead === 0)
         throw new MesoError('DISK', `${job.path} was truncated while the snapshot was being written`);

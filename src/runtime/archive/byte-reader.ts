@@ -42,7 +42,7 @@ export class ByteReader {
 
   /** Streams the next `length` bytes. The caller must consume all of them. */
   async *stream(length: number): AsyncGenerator<Buffer> {
-    for (let missing = length; missing > 0; ) {
+    for (let missing = length; missing > 0;) {
       if (this.#chunk.length === 0 && !(await this.#refill())) throw new ArchiveFailure('the archive is truncated');
       const chunk = this.#consume(Math.min(missing, this.#chunk.length));
       missing -= chunk.length;
@@ -61,7 +61,7 @@ export class ByteReader {
 
   /** Discards the rest of the stream, up to about `maxBytes` bytes. A decompressor verifies integrity only at the end. */
   async finish(maxBytes: number): Promise<void> {
-    for (let read = 0; read < maxBytes && (await this.#refill()); ) read += this.#consume(this.#chunk.length).length;
+    for (let read = 0; read < maxBytes && (await this.#refill());) read += this.#consume(this.#chunk.length).length;
   }
 
   /**

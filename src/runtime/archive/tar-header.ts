@@ -107,7 +107,7 @@ const SPARSE_SEGMENT: readonly string[] = [`${PAX_SPARSE_PREFIX}offset`, `${PAX_
 export function parsePaxRecords(data: Buffer, withExtended = false): PaxRecords {
   const records = new Map<string, string>();
   const sparseMap: string[] = [];
-  for (let at = 0; at < data.length && data[at] !== 0; ) {
+  for (let at = 0; at < data.length && data[at] !== 0;) {
     const blank = data.indexOf(0x20, at);
     const length = blank < 0 || blank - at > 10 ? 0 : Number(data.toString('latin1', at, blank));
     const record = decodeRawFileName(data.subarray(blank + 1, at + length - 1));

@@ -45,7 +45,7 @@ async function* readFrame(magic: Buffer, reader: ByteReader): AsyncGenerator<Buf
   const descriptor = await reader.require(1);
   const flags = descriptor.readUInt8();
   const frameHeader = [magic, descriptor, await reader.require(headerBytesAfter(flags))];
-  for (let isLast = false; !isLast; ) {
+  for (let isLast = false; !isLast;) {
     const blockHeader = await reader.require(3);
     const fields = blockHeader.readUIntLE(0, 3);
     isLast = (fields & 1) !== 0;

@@ -115,7 +115,7 @@ export async function findAncestorWithProcesses(
 /** Lists the cgroup paths from `mount` down to `path`, inclusive. */
 export function listCgroupPathsFromMount(mount: string, path: string): readonly string[] {
   const chain = [path];
-  for (let at = path; relative(mount, at) !== ''; ) {
+  for (let at = path; relative(mount, at) !== '';) {
     at = dirname(at);
     chain.unshift(at);
   }

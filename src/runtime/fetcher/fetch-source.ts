@@ -45,7 +45,7 @@ export async function* readFileRange(
   start = 0,
   end = Number.POSITIVE_INFINITY,
 ): AsyncGenerator<Buffer> {
-  for (let position = start; position < end; ) {
+  for (let position = start; position < end;) {
     const wanted = Math.min(CHUNK_BYTES, end - position);
     const { buffer, bytesRead } = await readPart(descriptor, Buffer.allocUnsafe(wanted), 0, wanted, position);
     if (bytesRead === 0) return;

@@ -144,7 +144,7 @@ export class SandboxTreeWriter {
 
 /** Writes all of `data` at `position` without moving the descriptor's offset. */
 export function writeAt(descriptor: number, data: Uint8Array, position: number): void {
-  for (let done = 0; done < data.length; )
+  for (let done = 0; done < data.length;)
     done += writeSync(descriptor, data, done, data.length - done, position + done);
 }
 

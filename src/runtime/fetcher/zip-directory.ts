@@ -65,7 +65,7 @@ export function* readZipDirectory(file: number, fileSize: number): Generator<Zip
   if (size > MAX_DIRECTORY_BYTES) throw new FetchFailure('the zip archive has too many entries');
   const directory = readExactFileRange(file, start, size);
   let compressedTotal = 0;
-  for (let at = 0; at + ENTRY_BYTES <= directory.length; ) {
+  for (let at = 0; at + ENTRY_BYTES <= directory.length;) {
     if (directory.readUInt32LE(at) === DIGITAL_SIGNATURE) return;
     if (directory.readUInt32LE(at) !== ENTRY) throw new FetchFailure(CORRUPT);
     const length = ENTRY_BYTES + [28, 30, 32].reduce((sum, field) => sum + directory.readUInt16LE(at + field), 0);
@@ -221,7 +221,7 @@ function numberOf(value: bigint): number {
 /** Reads exactly `size` bytes at offset `start`. */
 export function readExactFileRange(file: number, start: number, size: number): Buffer {
   const part = Buffer.alloc(size);
-  for (let done = 0; done < size; ) {
+  for (let done = 0; done < size;) {
     const count = readSync(file, part, done, size - done, start + done);
     if (count === 0) throw new FetchFailure('the zip archive is truncated');
     done += count;

@@ -148,7 +148,7 @@ export function descendantsOf(
   const childrenOf = new Map<number, number[]>();
   for (const [pid, { parentPid }] of processes) getOrInsert(childrenOf, parentPid, () => []).push(pid);
   const found = new Map<number, ProcessStat>();
-  for (const pending = [rootPid]; pending.length > 0; )
+  for (const pending = [rootPid]; pending.length > 0;)
     for (const pid of childrenOf.get(pending.pop() ?? 0) ?? []) {
       const stat = processes.get(pid);
       if (stat === undefined || found.has(pid)) continue;

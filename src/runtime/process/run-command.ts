@@ -77,7 +77,7 @@ export async function runCommand(
   }, options.timeoutMs);
   signal?.addEventListener('abort', end, { once: true });
   let linger: NodeJS.Timeout | undefined;
-  child.once('exit', () => {
+  child.nodeChildProcess.once('exit', () => {
     linger = setTimeout(() => closePipes(child), LINGER_MS);
   });
   const result = await child;

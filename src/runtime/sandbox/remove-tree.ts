@@ -18,9 +18,7 @@ const MAX_PASSES = 10_000;
 const BY_BYTES = { encoding: 'buffer', bufferSize: 256 } as unknown as OpenDirOptions;
 
 export type RemoveTreeResult =
-  | { readonly state: 'removed' }
-  | { readonly state: 'missing' }
-  | { readonly state: 'failed'; readonly error: unknown };
+  { readonly state: 'removed' } | { readonly state: 'missing' } | { readonly state: 'failed'; readonly error: unknown };
 
 /** Deletes `path` recursively. Its parent directory must be writable only by the agent. */
 export function removeTree(path: string): Promise<RemoveTreeResult> {

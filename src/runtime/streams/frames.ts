@@ -47,7 +47,7 @@ export class OutputDecoder {
   #expected = 0;
 
   *push(chunk: Buffer): Iterable<ContainerOutput> {
-    for (let at = 0; at < chunk.length; ) {
+    for (let at = 0; at < chunk.length;) {
       if (this.#expected === 0) {
         const taken = chunk.copy(this.#header, this.#headerBytes, at, at + HEADER_BYTES - this.#headerBytes);
         at += taken;

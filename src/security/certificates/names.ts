@@ -3,8 +3,7 @@ import { assertPresent } from '../../base/assert.js';
 import type { NodeRole } from '../identity.js';
 
 export type SubjectAltName =
-  | { readonly kind: 'uri' | 'host'; readonly text: string }
-  | { readonly kind: 'address'; readonly bytes: Uint8Array };
+  { readonly kind: 'uri' | 'host'; readonly text: string } | { readonly kind: 'address'; readonly bytes: Uint8Array };
 
 /** The TLS server name (SNI) that nodes use with each other. It and its subdomains select the cluster certificate. */
 export const CLUSTER_SERVER_NAME = 'mesoctl.internal';

@@ -111,7 +111,7 @@ export class HttpNativeClient implements NativeClient {
 
   async projects(signal: AbortSignal): Promise<readonly ProjectSummary[]> {
     const projects: ProjectSummary[] = [];
-    for (let query = ''; ; ) {
+    for (let query = ''; ;) {
       const { items, next } = await this.#request<Page<ProjectSummary>>({ path: `projects${query}` }, signal);
       projects.push(...items);
       if (next === undefined) return projects;

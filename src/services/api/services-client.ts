@@ -425,7 +425,7 @@ export class ServicesClient {
     signal: AbortSignal,
   ): Promise<readonly RunMember[]> {
     const members: RunMember[] = [];
-    for (let next: number | undefined = from; next !== undefined && members.length < first; ) {
+    for (let next: number | undefined = from; next !== undefined && members.length < first;) {
       const query = `from=${next}&first=${first - members.length}${state ? `&state=${state}` : ''}`;
       const path = `${pathOfJob(jobId)}/runs/${encodeURIComponent(id)}/members?${query}`;
       const page = (await this.#requestOptional(path, signal)) as RunMembersPage | undefined;

@@ -38,7 +38,7 @@ export function clearlyExceeds(outcomes: Outcomes, expectedRate: number, minRequ
 /** Returns the shortest end of a series that has this many requests and items, or else the whole series. */
 export function takeLatest<Item extends Outcomes>(series: readonly Item[], requests: number, items = 1): Item[] {
   let start = series.length;
-  for (let sum = 0; start > 0 && (sum < requests || series.length - start < items); )
+  for (let sum = 0; start > 0 && (sum < requests || series.length - start < items);)
     sum += series[--start]?.requests ?? 0;
   return series.slice(start);
 }

@@ -27,7 +27,7 @@ export function listElapsedDueTimes(spec: JobSpec, first: number, now: number, n
   if (second === undefined || second > now) return { times: [dueAt(spec, first, now, nextDue)], next: second };
   const newest = newestDue(spec, second, now, nextDue);
   const missed: DueTime[] = [];
-  for (let at: number | undefined = first; at !== undefined && at < newest && missed.length < MAX_MISSED_RUNS; ) {
+  for (let at: number | undefined = first; at !== undefined && at < newest && missed.length < MAX_MISSED_RUNS;) {
     missed.push({ at, schedule: scheduleAt(spec, at, nextDue), isMissed: true });
     at = nextJobDueTime(spec, at, nextDue);
   }
@@ -42,7 +42,7 @@ function dueAt(spec: JobSpec, at: number, now: number, nextDue: NextDueTimeFn): 
 /** Finds the latest past due time by binary search, because the scheduler may have been down for weeks. */
 function newestDue(spec: JobSpec, known: number, now: number, nextDue: NextDueTimeFn): number {
   let newest = known;
-  for (let end = now; end - newest >= MIN_INTERVAL_MS; ) {
+  for (let end = now; end - newest >= MIN_INTERVAL_MS;) {
     const middle = (newest + end) / 2;
     const next = nextJobDueTime(spec, middle, nextDue);
     if (next !== undefined && next <= now) newest = next;

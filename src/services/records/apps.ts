@@ -62,15 +62,7 @@ export interface ChangeAuthorAndMessage {
 }
 
 export type RolloutState =
-  | 'blocked'
-  | 'rolling'
-  | 'awaiting'
-  | 'paused'
-  | 'returning'
-  | 'done'
-  | 'failed'
-  | 'returned'
-  | 'cancelled';
+  'blocked' | 'rolling' | 'awaiting' | 'paused' | 'returning' | 'done' | 'failed' | 'returned' | 'cancelled';
 
 /** The transition of one app from one configuration to another. */
 export interface Rollout {

@@ -11,15 +11,7 @@ import type { EndCause, EndedTask, InstancePlacement } from './instances.js';
 const INTERACTIVE_LEASE_SECONDS = 120;
 
 export type RunState =
-  | 'waiting'
-  | 'starting'
-  | 'running'
-  | 'succeeded'
-  | 'failed'
-  | 'timed-out'
-  | 'stopped'
-  | 'missed'
-  | 'skipped';
+  'waiting' | 'starting' | 'running' | 'succeeded' | 'failed' | 'timed-out' | 'stopped' | 'missed' | 'skipped';
 
 export interface Job {
   readonly spec: JobSpec;

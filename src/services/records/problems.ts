@@ -7,14 +7,7 @@ import type { Advice } from './verdict.js';
  * replacing them.
  */
 export type AppState =
-  | 'deleting'
-  | 'deploying'
-  | 'failing'
-  | 'waiting'
-  | 'suspended'
-  | 'degraded'
-  | 'outdated'
-  | 'running';
+  'deleting' | 'deploying' | 'failing' | 'waiting' | 'suspended' | 'degraded' | 'outdated' | 'running';
 
 /** All kinds of problems, most urgent first, with their severity. */
 export const SEVERITIES = {

@@ -77,7 +77,7 @@ export class ScopePublisher {
   /** Runs until the signal aborts. */
   async run(): Promise<void> {
     const { logger, signal, view } = this.#options;
-    for (let failures = 0; !signal.aborted; ) {
+    for (let failures = 0; !signal.aborted;) {
       await this.#wake.promise;
       if (!view.framework.isConnected || !view.hasAgentList) {
         await pause(ROUND_INTERVAL_MS, signal);

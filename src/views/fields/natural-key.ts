@@ -14,7 +14,7 @@ export function naturalSortKey(text: string): string {
   const lower = (text.length > MAX_LENGTH ? text.slice(0, MAX_LENGTH) : text).toLowerCase();
   const codes: number[] = [];
   let hasDigits = false;
-  for (let at = 0; at < lower.length; ) {
+  for (let at = 0; at < lower.length;) {
     const code = lower.charCodeAt(at);
     if (isDigit(code)) {
       hasDigits = true;

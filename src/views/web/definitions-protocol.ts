@@ -3,8 +3,7 @@
 export type DefinitionKind = 'app' | 'job';
 
 export type DefinitionRequest =
-  | { readonly ask: 'definition'; readonly kind: DefinitionKind; readonly id: string }
-  | DeployRequest;
+  { readonly ask: 'definition'; readonly kind: DefinitionKind; readonly id: string } | DeployRequest;
 
 export interface DefinitionResponses {
   readonly definition: StoredDefinition;

@@ -165,7 +165,7 @@ class ExactParser {
   #string(): string {
     const from = this.#at;
     let end = from;
-    for (let isEscaped = true; isEscaped; ) {
+    for (let isEscaped = true; isEscaped;) {
       end = this.#text.indexOf('"', end + 1);
       if (end < 0) throw new WireDecodeError('unterminated string');
       isEscaped = false;

@@ -42,7 +42,7 @@ export async function bundleModel<Scenario, Outcome>(
     define: { 'Date.now': 'linked.now', 'import.meta.url': JSON.stringify(MODULE_URL) },
     plugins: [plugin],
   });
-  // In Node 20, `{ ...a, b }` gives each result a hidden class of its own, which slows down all code that reads it.
+  // `{ ...a, b }` can give each result a hidden class of its own, which slows down all code that reads it.
   const code = (outputFiles[0]?.text ?? '').replaceAll(/\b__spread(Values|Props)\(/g, 'Object.assign(');
   const module = { exports: {} as { play(scenario: Scenario): Outcome } };
   const run = compileFunction(code, ['module', 'require', 'linked'], { filename: 'model' });

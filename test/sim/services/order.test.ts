@@ -1,5 +1,5 @@
 /** The core's decisions must not depend on the order or batching of events, or on the work budget of a step. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { type Random, seededRandom, shuffle } from '../../../src/base/random.js';
 import type { ServicesEvent } from '../../../src/services/core/protocol/protocol.js';
@@ -69,17 +69,17 @@ function mixed(events: readonly ServicesEvent[], random: Random): readonly Servi
   ];
 }
 
-it('scheduling decisions do not depend on the order of events in a step', () => {
+it('scheduling decisions do not depend on the order of events in a step', async () => {
   const isSame = fc.property(fc.integer({ min: 1, max: 1e9 }), (seed) => {
     const random = seededRandom(seed);
     expect(play(seed, { arrange: (events) => [mixed(events, random)] })).toEqual(play(seed, {}));
   });
-  fc.assert(isSame, { numRuns: 40 });
+  await fc.assert(isSame, { numRuns: 40 });
 });
 
-it('scheduling decisions do not depend on the work budget of a step', () => {
+it('scheduling decisions do not depend on the work budget of a step', async () => {
   const isSame = fc.property(fc.integer({ min: 1, max: 1e9 }), (seed) => {
     expect(play(seed, { core: { stepBudget: 1 } })).toEqual(play(seed, {}));
   });
-  fc.assert(isSame, { numRuns: 40 });
+  await fc.assert(isSame, { numRuns: 40 });
 });

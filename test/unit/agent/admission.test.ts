@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { type AgentIdentityOptions, decideAgentIdentity } from '../../../src/daemon/agent/shell/admission.js';
 import { detectAgentInfo } from '../../../src/daemon/agent/shell/agent-info.js';
@@ -124,7 +124,7 @@ describe('resource detection after an agent restart', () => {
     const flags = fc.constantFrom(GPU, { ...GPU, ...ADDITIVE }, { ...GPU, resources: 'gpus:1;mem:100' });
     const restarts = fc.record({ first: machine, second: machine, flags, bootId: fc.constantFrom('boot', 'next') });
     await fc.assert(
-      fc.asyncProperty(restarts, fc.boolean(), async ({ bootId, first, flags, second }, isReserved) => {
+      fc.property(restarts, fc.boolean(), async ({ bootId, first, flags, second }, isReserved) => {
         const all = { cpus: first.onlineCpus, gpus: 1, disk: first.workDirDiskBytes / 2 ** 21 };
         const reserved: Record<string, number> = isReserved ? all : {};
         const offered = await comeBack({ capacity: first, flags }, { capacity: second, flags }, { bootId, reserved });

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { test } from 'vitest';
 import { AgentSimulation } from './agent-simulation.js';
 
@@ -98,8 +98,8 @@ function loseResize(world: AgentSimulation, task: string, { ms, twice }: Action)
 
 // For any order of master commands, host events and agent crashes: no update is lost or reordered, each task has
 // exactly one correct terminal state, no task runs twice, and no container leaks.
-test('an agent loses no update, reruns no task and leaks no container when it crashes at any point', () => {
-  fc.assert(
+test('an agent loses no update, reruns no task and leaks no container when it crashes at any point', async () => {
+  await fc.assert(
     fc.property(fc.array(action, { minLength: 5, maxLength: 80 }), (actions) => {
       const world = new AgentSimulation();
       world.connect();

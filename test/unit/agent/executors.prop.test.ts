@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { test } from 'vitest';
 import { BUILT_IN, DRIVER, ExecutorSimulation, REPLAYING_DRIVER } from './executor-simulation.js';
 
@@ -38,8 +38,8 @@ function perform(
 }
 
 // Each task has one terminal update, the master tracks no dead executor, and the checkpoint ends up empty.
-test('every task terminates once and every executor exit reaches the master', () => {
-  fc.assert(
+test('every task terminates once and every executor exit reaches the master', async () => {
+  await fc.assert(
     fc.property(actions, (all) => {
       const world = new ExecutorSimulation();
       for (const one of all) perform(world, one);
@@ -50,8 +50,8 @@ test('every task terminates once and every executor exit reaches the master', ()
   );
 });
 
-test('a removed framework leaves no state behind under any sequence of events', () => {
-  fc.assert(
+test('a removed framework leaves no state behind under any sequence of events', async () => {
+  await fc.assert(
     fc.property(actions, fc.array(actionOf(ALWAYS), { maxLength: 20 }), (before, after) => {
       const world = new ExecutorSimulation();
       for (const one of before) perform(world, one);
@@ -66,12 +66,12 @@ test('a removed framework leaves no state behind under any sequence of events', 
 
 // No task is sent twice or dropped after delivery, no update is duplicated or reordered, and no kill or acknowledgement
 // is permanently lost.
-test('rows 52 to 54: no message to or from a v0 driver is lost or duplicated across failures', () => {
+test('rows 52 to 54: no message to or from a v0 driver is lost or duplicated across failures', async () => {
   const whats = ['run', 'run', 'kill', 'acknowledge', 'acknowledge', 'hang-up', 'hang-up', 'restart', 'wait', 'wait'];
   const action = actionOf([...whats, ...Array.from({ length: 8 }, () => 'progress')]);
   // Keep most executors alive: they survive restarts, and little time passes.
   const gentle = action.map((one) => ({ ...one, pick: one.pick % 8, ms: Math.min(one.ms, 800) }));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(gentle, { minLength: 30, maxLength: 100 }), (all) => {
       const world = new ExecutorSimulation();
       for (const one of all) perform(world, one, [DRIVER, REPLAYING_DRIVER]);

@@ -2,7 +2,7 @@
  * Property test of operations under any sequence of commands, crashes and disk failures. The agent's total resources,
  * its volume directories and its reports to the master eventually agree, and every operation has one outcome.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { seededRandom } from '../../../src/base/random.js';
 import { isRejection } from '../../../src/base/rejection.js';
@@ -229,8 +229,8 @@ const command = fc.oneof(
   { weight: 1, arbitrary: fc.record({ do: fc.constantFrom('crash' as const, 'crash-before-commit' as const) }) },
 );
 
-test('total resources, volume directories and reported outcomes agree after crashes and disk failures', () => {
-  fc.assert(
+test('total resources, volume directories and reported outcomes agree after crashes and disk failures', async () => {
+  await fc.assert(
     fc.property(fc.array(command, { maxLength: 40 }), (commands) => {
       const world = new World();
       for (const each of commands) {

@@ -380,7 +380,7 @@ describe('the HTTP server of an agent', () => {
     const sentSeconds = Math.floor(Date.now() / 1000);
     fixture.master.send({ drain_agent: { config: { max_grace_period: { nanoseconds: 5e9 }, mark_gone: true } } });
     let state = await getJson(agent, '/state');
-    for (const untilMs = Date.now() + 60_000; !('drain_config' in state) && Date.now() < untilMs; )
+    for (const untilMs = Date.now() + 60_000; !('drain_config' in state) && Date.now() < untilMs;)
       state = await getJson(agent, '/state');
     expect(state.drain_config).toEqual({ max_grace_period: { nanoseconds: 5e9 }, mark_gone: true });
     const { json } = await call(agent, { type: 'GET_AGENT' });

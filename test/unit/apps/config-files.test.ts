@@ -2,7 +2,7 @@
 import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { diffLines } from '../../../src/base/text/line-diff.js';
 import { definitionsOf, readDefinitionSources } from '../../../src/cli/shared/files/definition-files.js';
@@ -135,9 +135,9 @@ describe('the diff', () => {
     expect(diffLines('a\n1\nb\n2\n', 'A\n1\nB\n2\n', 2).join('|')).toBe('@@ -1,4 +1,4 @@|-a|+A| 1|-b|-2|+B|+2');
   });
 
-  test('turns the old text into the new one when it is applied', () => {
+  test('turns the old text into the new one when it is applied', async () => {
     const lines = fc.array(fc.constantFrom('a\n', 'b\n', '\n'), { maxLength: 30, size: 'max' });
-    fc.assert(
+    await fc.assert(
       fc.property(lines, lines, fc.nat(60), (before, after, maxEdits) => {
         const patched = [...before];
         let at = 0;

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
   formatAge,
@@ -34,7 +34,7 @@ describe('human-readable formatting', () => {
     expect([812, 1_434, 64 * 1024 ** 2].map(formatBytes)).toEqual(['812B', '1.4K', '64M']);
   });
 
-  it('formats related sizes in one unit, without losing precision', () => {
+  it('formats related sizes in one unit, without losing precision', async () => {
     expect(formatExactSizes(7_000, 8_192)).toEqual(['7000M', '8192M']);
     expect(formatExactSizes(512, 8_192)).toEqual(['0.5G', '8G']);
     const sizes = fc.array(
@@ -44,7 +44,7 @@ describe('human-readable formatting', () => {
       ),
       { minLength: 1 },
     );
-    fc.assert(
+    await fc.assert(
       fc.property(sizes, (mb) => {
         expect(formatExactSizes(...mb).map(parseMegabytes)).toEqual(mb);
       }),

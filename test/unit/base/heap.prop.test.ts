@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { Heap } from '../../../src/base/heap.js';
 
@@ -23,8 +23,8 @@ function drain(heap: ItemHeap): (Item | undefined)[] {
 
 const operation = fc.tuple(fc.constantFrom('push', 'pop', 'remove', 'update', 'retain'), fc.nat(50), fc.nat());
 
-test('Heap yields its items in order and reports their indexes after any sequence of operations', () => {
-  fc.assert(
+test('Heap yields its items in order and reports their indexes after any sequence of operations', async () => {
+  await fc.assert(
     fc.property(fc.array(fc.nat(50), { minLength: 30 }), fc.array(operation), (keys, operations) => {
       const heap = new ItemHeap();
       let model = keys.map((key) => ({ key, index: -1 }));

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { Timers } from '../../../src/base/timers.js';
 
@@ -9,8 +9,8 @@ const operation = fc.oneof(
 );
 
 describe('Timers', () => {
-  it('fires in order of deadline, then of arming, like a sorted list', () => {
-    fc.assert(
+  it('fires in order of deadline, then of arming, like a sorted list', async () => {
+    await fc.assert(
       fc.property(fc.array(operation, { maxLength: 200 }), (operations) => {
         const timers = new Timers<number>();
         let model: { handle: number; deadlineMs: number; payload: number }[] = [];

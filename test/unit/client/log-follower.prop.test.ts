@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { MesoError } from '../../../src/base/error.js';
 import { type FileSource, LogFollower } from '../../../src/client/log-follower.js';
@@ -92,7 +92,7 @@ function play(sandbox: Sandbox, script: readonly (number | 'rotate')[]): void {
 describe('LogFollower', () => {
   it('delivers every byte once and in order while the files are rotated', async () => {
     await fc.assert(
-      fc.asyncProperty(actions, async (script) => {
+      fc.property(actions, async (script) => {
         // Empty files with the same mtime are indistinguishable. The supervisor never rotates an empty file.
         const clean = script.filter(
           (action, i) => action !== 'rotate' || (script[i - 1] !== 'rotate' && script[i - 1] !== 0),
@@ -113,7 +113,7 @@ describe('LogFollower', () => {
 
   it('reports a gap when rotated files are deleted unread, and continues with the remaining files', async () => {
     await fc.assert(
-      fc.asyncProperty(actions, fc.integer({ min: 1, max: 3 }), async (script, keep) => {
+      fc.property(actions, fc.integer({ min: 1, max: 3 }), async (script, keep) => {
         const sandbox = new Sandbox(keep);
         play(sandbox, script);
         const follower = new LogFollower(sandbox, 'stdout');
@@ -139,7 +139,7 @@ describe('LogFollower', () => {
 
   it('starts lastBytes before the end, across rotated files', async () => {
     await fc.assert(
-      fc.asyncProperty(actions, fc.nat(400), async (script, lastBytes) => {
+      fc.property(actions, fc.nat(400), async (script, lastBytes) => {
         const sandbox = new Sandbox(1000);
         play(sandbox, script);
         for (let i = 0; i < script.length; i++) sandbox.between();
@@ -158,7 +158,7 @@ describe('LogFollower', () => {
 
   it('skips to the newest bytes on request and returns the number skipped', async () => {
     await fc.assert(
-      fc.asyncProperty(actions, fc.nat(400), fc.nat(60), async (script, keep, stepsBefore) => {
+      fc.property(actions, fc.nat(400), fc.nat(60), async (script, keep, stepsBefore) => {
         const sandbox = new Sandbox(1000);
         const follower = new LogFollower(sandbox, 'stdout');
         play(sandbox, script);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { HttpResponseReader, type ParsedResponse } from '../../../src/client/response-reader.js';
 
@@ -17,9 +17,9 @@ const ANSWERS: readonly (readonly [bytes: string, status: number, text: string])
   [`${CHUNKED}${ACCEPTED.length.toString(16)}\r\n${ACCEPTED}\r\n0\r\n\r\n`, 400, ACCEPTED],
 ];
 
-it('parses the same responses however the bytes are split into chunks', () => {
+it('parses the same responses however the bytes are split into chunks', async () => {
   const sizes = fc.array(fc.integer({ min: 1, max: 200 }), { minLength: 1 });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.constantFrom(...ANSWERS), { maxLength: 30, size: 'max' }), sizes, (sent, cuts) => {
       const read: ParsedResponse[] = [];
       const reader = new HttpResponseReader((answer) => read.push(answer));

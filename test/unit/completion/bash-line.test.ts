@@ -1,6 +1,6 @@
 /** Parsing of bash command lines, and quoting of words for bash. */
 import { spawnSync } from 'node:child_process';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { parseBashLine, quoteForBash } from '../../../src/cli/tools/completion/bash-line.js';
 
@@ -27,8 +27,8 @@ describe('parseBashLine', () => {
 });
 
 describe('quoteForBash', () => {
-  it('is undone by parseBashLine', () => {
-    fc.assert(
+  it('is undone by parseBashLine', async () => {
+    await fc.assert(
       fc.property(fc.string({ unit: 'grapheme' }), fc.constantFrom('', '"', "'"), (value, quote) => {
         fc.pre(!/\p{C}/u.test(value) && value !== '');
         const quoted = quoteForBash(value, quote);

@@ -3,7 +3,7 @@
  * drive C: that ignores case, and the modes of https://nodejs.org/api/fs.html#file-modes, which have no execute bit.
  */
 import { dirname } from 'node:path/posix';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterEach, expect, test, vi } from 'vitest';
 import { parseYamlDocuments } from '../../../src/base/text/yaml-text.js';
 import { diskFiles } from '../../../src/cli/shared/files/disk-files.js';
@@ -121,13 +121,13 @@ function composeOf(
   ].join('\n');
 }
 
-test('either system converts either spelling of a file to the same project', () => {
+test('either system converts either spelling of a file to the same project', async () => {
   const directory = dirname(writeProject('', FILES));
   const projectOf = (isWindows: boolean, text: string) => {
     const { secrets, source } = convertOn(isWindows, directory, text);
     return { secrets, document: source.value };
   };
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(service, { minLength: 1, maxLength: 3 }), fc.boolean(), (services, includes) => {
       const posix = composeOf(services, includes, (path) => path);
       const windows = composeOf(services, includes, (path) => path.replaceAll('/', '\\')).replaceAll('\n', '\r\n');

@@ -1,7 +1,7 @@
 import { mkdtemp, readdir, readFile, rm, stat, truncate, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import type { EngineLogEntry } from '../../../src/runtime/docker/engine/engine.js';
 import { OutputFiles } from '../../../src/runtime/docker/output/output-files.js';
@@ -65,7 +65,7 @@ describe('Docker output files in the sandbox', () => {
   it('contain every line exactly once, wherever the agent crashes', async () => {
     let trial = 0;
     await fc.assert(
-      fc.asyncProperty(
+      fc.property(
         entries,
         fc.array(fc.nat(60), { maxLength: 4 }),
         fc.integer({ min: 20, max: 500 }),

@@ -18,7 +18,7 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { parsePaxRecords } from '../../../src/runtime/archive/tar-header.js';
 import { SandboxTreeWriter } from '../../../src/runtime/fetcher/sandbox-tree.js';
@@ -278,7 +278,7 @@ test('a randomly corrupted archive neither hangs nor changes files outside the s
   const archives = [tar([{ path: 'x', type: 'x', data: pax('path', 'd/n') }, ...entries]), zip(entries.slice(2))];
   const change = fc.record({ which: fc.nat(1), at: fc.nat(10_000), byte: fc.nat(255), cut: fc.option(fc.nat(10_000)) });
   await fc.assert(
-    fc.asyncProperty(change, async ({ at, byte, cut, which }) => {
+    fc.property(change, async ({ at, byte, cut, which }) => {
       const archive = Buffer.from(archives[which] ?? '');
       archive[at % archive.length] = byte;
       await unpack(archive.subarray(0, cut ?? archive.length)).catch(() => undefined);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
   describeLimits,
@@ -28,8 +28,8 @@ describe('offered host capacity', () => {
     expect(offeredDiskMb(undefined)).toBe(10 * 1024);
   });
 
-  it('never offers more than there is', () => {
-    fc.assert(
+  it('never offers more than there is', async () => {
+    await fc.assert(
       fc.property(fc.integer({ min: 0, max: 2 ** 50 }), (bytes) => {
         for (const offered of [offeredMemMb(bytes), offeredDiskMb(bytes)]) {
           expect(offered).toBeGreaterThanOrEqual(0);

@@ -150,7 +150,7 @@ describe('the HTTP fast path', () => {
   it('pauses reading while about 1,000 requests are pending, and then serves all of them', async () => {
     const { port } = await start();
     const client = rawClient(port, post('', HEAD, '/held').repeat(20_000) + LAST);
-    for (let answered = 0; answered < 20_000; ) {
+    for (let answered = 0; answered < 20_000;) {
       await until('requests', () => buffered.length >= Math.min(1024, 20_000 - answered));
       // The requests of one socket read can exceed the limit.
       expect(buffered.length).toBeLessThan(3000);

@@ -1,5 +1,5 @@
 import { randomBytes } from 'node:crypto';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterEach, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { isRejection } from '../../../src/base/rejection.js';
 import { createLogger } from '../../../src/base/system/logger.js';
@@ -21,9 +21,9 @@ function rebuilt(whole: object, most: number): { readonly pieces: number; readon
 }
 
 describe('splitTree and TreeAssembler', () => {
-  it('round-trip any JSON object', () => {
+  it('round-trip any JSON object', async () => {
     const trees = fc.dictionary(fc.string(), fc.jsonValue({ maxDepth: 5 }));
-    fc.assert(
+    await fc.assert(
       fc.property(trees, fc.integer({ min: 1, max: 50 }), (tree, most) => {
         const again = rebuilt(tree, most).whole;
         expect(again).toEqual(structuredClone(tree));

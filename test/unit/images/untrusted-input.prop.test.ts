@@ -1,5 +1,5 @@
 /** Parsers of untrusted registry input either succeed or throw `ImageFailure`. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { ImageFailure } from '../../../src/runtime/provision/image-source.js';
 import {
@@ -38,8 +38,8 @@ function mutated(value: unknown): fc.Arbitrary<unknown> {
 
 const bytesOf = (value: unknown) => Buffer.from(JSON.stringify(value));
 
-test('mutated manifests and configurations are rejected or yield valid digests', () => {
-  fc.assert(
+test('mutated manifests and configurations are rejected or yield valid digests', async () => {
+  await fc.assert(
     fc.property(fc.oneof(mutated(manifest), mutated(index)), mutated(config), (written, configured) => {
       const found = tryParse(() => parseManifestOrIndex(bytesOf(written)));
       if (found?.kind === 'index') tryParse(() => chooseManifestForPlatform(found));
@@ -51,9 +51,9 @@ test('mutated manifests and configurations are rejected or yield valid digests',
   );
 });
 
-test('image references round-trip through their canonical name', () => {
+test('image references round-trip through their canonical name', async () => {
   const piece = fc.stringMatching(/^[a-z0-9.:@/_-]{0,12}$/);
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.oneof(
         fc.string(),
@@ -71,8 +71,8 @@ test('image references round-trip through their canonical name', () => {
   );
 });
 
-test('arbitrary challenges and Docker configurations cause no unexpected errors', () => {
-  fc.assert(
+test('arbitrary challenges and Docker configurations cause no unexpected errors', async () => {
+  await fc.assert(
     fc.property(fc.string(), fc.jsonValue(), (header, value) => {
       parseChallenges(header);
       tryParse(() => findCredentials([header], { name: 'registry.lan', repository: 'web' }));

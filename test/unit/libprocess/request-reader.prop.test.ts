@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { type LibprocessRequest, RequestReader } from '../../../src/daemon/libprocess/request-reader.js';
 import { requestBytes, type SenderForm } from '../../harness/libprocess-peer.js';
@@ -25,8 +25,8 @@ describe('the libprocess request reader', () => {
   const form = fc.constantFrom<SenderForm>('libmesos-0.21', 'libmesos', 'mesos-go', 'pesos');
   const messages = fc.array(fc.tuple(form, fc.uint8Array({ maxLength: 300 })), { minLength: 1, maxLength: 5 });
 
-  it('parses every sender format regardless of how the bytes are split', () => {
-    fc.assert(
+  it('parses every sender format regardless of how the bytes are split', async () => {
+    await fc.assert(
       fc.property(messages, fc.array(fc.nat(), { maxLength: 40 }), (sent, places) => {
         const bytes = Buffer.concat(sent.map(([one, body]) => requestBytes(one, PIDS, 'mesos.internal.X', body)));
         const { requests, unreadable, heldBytes } = readAll(cutAt(bytes, places));
@@ -36,9 +36,9 @@ describe('the libprocess request reader', () => {
     );
   });
 
-  it('parses corrupt input identically for any split, with bounded buffering', () => {
+  it('parses corrupt input identically for any split, with bounded buffering', async () => {
     const damage = fc.array(fc.tuple(fc.nat(), fc.nat(255)), { minLength: 1, maxLength: 4 });
-    fc.assert(
+    await fc.assert(
       fc.property(messages, damage, fc.array(fc.nat(), { maxLength: 20 }), (sent, changes, places) => {
         const bytes = Buffer.concat(sent.map(([one, body]) => requestBytes(one, PIDS, 'mesos.internal.X', body)));
         for (const [place, value] of changes) bytes[place % bytes.length] = value;

@@ -1,6 +1,6 @@
 // Large responses are assembled from cached chunks. After any events, their bytes must equal those of an uncached
 // render.
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { stringifyLegacy } from '../../../src/daemon/http/legacy-json.js';
 import type { MasterView } from '../../../src/daemon/master/core/model/view.js';
@@ -137,8 +137,8 @@ describe('responses assembled from cached chunks', () => {
     ['with restricted visibility', (view) => seenBy(PARTLY, view)],
   ])(
     'equal an uncached render after every event, %s',
-    (_who, see) => {
-      fc.assert(
+    async (_who, see) => {
+      await fc.assert(
         fc.property(moves, (played) => {
           const store = new ChunkCache();
           const world = new ClusterSimulation({ allocator: 'hierarchical', stepBudget: 2000 });
@@ -159,8 +159,8 @@ describe('responses assembled from cached chunks', () => {
     120_000,
   );
 
-  it('are unfiltered for a caller that is authorized for every object', () => {
-    fc.assert(
+  it('are unfiltered for a caller that is authorized for every object', async () => {
+    await fc.assert(
       fc.property(moves, (played) => {
         const world = new ClusterSimulation({ allocator: 'hierarchical', stepBudget: 2000 });
         const { view } = world.harness.core;

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, it } from 'vitest';
 import {
   CLAIM_MOVES,
@@ -29,8 +29,8 @@ describe('any sequence of events', () => {
     { what: 'resizes', kinds: RESIZE_MOVES, allocator: 'hierarchical', stepBudget: 2000 },
   ])(
     'keeps the invariants: $what, $allocator allocator, $stepBudget units a step',
-    ({ kinds, allocator, stepBudget }) => {
-      fc.assert(
+    async ({ kinds, allocator, stepBudget }) => {
+      await fc.assert(
         fc.property(fc.array(moveOf(kinds), { minLength: 10, maxLength: 150, size: 'max' }), (moves) => {
           const world = new ClusterSimulation({ allocator, stepBudget });
           for (const one of moves) world.play(one);

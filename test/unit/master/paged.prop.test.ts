@@ -1,5 +1,5 @@
 // A `PagedMap` has the order of a `Map`, and changing an item changes the revision of its page.
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { PagedItem, PagedMap, type PageView } from '../../../src/daemon/master/core/model/paged.js';
 
@@ -11,9 +11,9 @@ class NamedItem extends PagedItem {
 
 type Act = readonly ['add' | 'remove' | 'touch', number];
 
-it('the pages of a PagedMap hold its items in order and change revision when an item changes', () => {
+it('the pages of a PagedMap hold its items in order and change revision when an item changes', async () => {
   const act = fc.tuple(fc.constantFrom<Act[0]>('add', 'add', 'remove', 'touch'), fc.nat(2999));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(act, { maxLength: 6000, size: 'max' }), (acts) => {
       const book = new PagedMap<NamedItem>();
       const plain = new Map<string, NamedItem>();

@@ -1,6 +1,6 @@
 // A store watcher merges snapshot pages with changes in any feasible order. Its view converges to the store, and no
 // key's revision decreases.
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { SnapshotMerger } from '../../../src/daemon/master/store/snapshot-merger.js';
 import type * as store from '../../../src/wire/gen/mesoctl-store.js';
@@ -95,8 +95,8 @@ class WatchSimulation {
   }
 }
 
-test('a store watcher converges to the store and never sees a revision go backwards', () => {
-  fc.assert(
+test('a store watcher converges to the store and never sees a revision go backwards', async () => {
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 60 }), (steps) => {
       const story = new WatchSimulation();
       for (const each of steps)

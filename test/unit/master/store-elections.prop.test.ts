@@ -139,7 +139,7 @@ async function simulate(seed: number): Promise<void> {
       failure ??= error;
     });
   cluster.elect();
-  for (let ms = 0; ms < SIMULATED_MS && failure === undefined; ) {
+  for (let ms = 0; ms < SIMULATED_MS && failure === undefined;) {
     const stepMs = 500 + cluster.random.next() * 8_000;
     await vi.advanceTimersByTimeAsync(stepMs);
     ms += stepMs;

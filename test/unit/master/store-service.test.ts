@@ -48,7 +48,7 @@ test('two clients that each increment 1,000 times by compare-and-set reach 2,000
     return { sum: Number(Buffer.from(entry?.value ?? []).toString()), revision: entry?.revision ?? 0 };
   };
   const add = async () => {
-    for (let done = 0; done < 1_000; ) {
+    for (let done = 0; done < 1_000;) {
       const { revision, sum } = await read();
       const written = await desk.write(
         { namespace: 'n', changes: [{ ...put('sum', String(sum + 1)), if_revision: revision }] },

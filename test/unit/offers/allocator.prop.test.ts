@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { Allocator, AllocatorOptions, OfferDecision } from '../../../src/offers/allocator/allocator.js';
 import { Resources } from '../../../src/offers/resources/resources.js';
@@ -299,8 +299,8 @@ const SORTERS: Partial<AllocatorOptions>[] = [{}, { roleSorter: 'random', framew
 const DEADLINE_MS = 900_000;
 
 describe.each(SORTERS)('allocator under random load %o', { timeout: DEADLINE_MS }, (options) => {
-  it('never over-allocates, never loses a resource, keeps its sums', () => {
-    fc.assert(
+  it('never over-allocates, never loses a resource, keeps its sums', async () => {
+    await fc.assert(
       fc.property(fc.array(command, { minLength: 10, maxLength: 80, size: 'max' }), (commands) => {
         const world = new AllocatorModel(options, Number.POSITIVE_INFINITY);
         for (const step of commands) {
@@ -312,8 +312,8 @@ describe.each(SORTERS)('allocator under random load %o', { timeout: DEADLINE_MS 
     );
   });
 
-  it('makes the same offers at every slice size', () => {
-    fc.assert(
+  it('makes the same offers at every slice size', async () => {
+    await fc.assert(
       fc.property(
         fc.array(command, { minLength: 10, maxLength: 80, size: 'max' }),
         fc.integer({ min: 1, max: 7 }),
@@ -327,9 +327,9 @@ describe.each(SORTERS)('allocator under random load %o', { timeout: DEADLINE_MS 
     );
   });
 
-  it('leaves nothing that explain reports as available after a run', () => {
+  it('leaves nothing that explain reports as available after a run', async () => {
     const unlimited = command.filter(({ kind }) => kind !== 'quota');
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(unlimited, { minLength: 10, maxLength: 80, size: 'max' }), (commands) => {
         const world = new AllocatorModel(options, Number.POSITIVE_INFINITY);
         for (const step of commands) {
@@ -347,8 +347,8 @@ describe.each(SORTERS)('allocator under random load %o', { timeout: DEADLINE_MS 
     );
   });
 
-  it('reports up-to-date explanations when the state changes between slices', () => {
-    fc.assert(
+  it('reports up-to-date explanations when the state changes between slices', async () => {
+    await fc.assert(
       fc.property(
         fc.array(command, { minLength: 10, maxLength: 40, size: 'max' }),
         fc.array(fc.option(command, { freq: 2, nil: undefined }), { maxLength: 30 }),
@@ -382,8 +382,8 @@ describe.each(SORTERS)('allocator under random load %o', { timeout: DEADLINE_MS 
     );
   });
 
-  it('keeps roles within their limits', () => {
-    fc.assert(
+  it('keeps roles within their limits', async () => {
+    await fc.assert(
       fc.property(fc.array(command, { minLength: 10, maxLength: 80, size: 'max' }), (commands) => {
         const world = new AllocatorModel(options, Number.POSITIVE_INFINITY);
         for (const step of commands) {

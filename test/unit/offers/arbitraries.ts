@@ -1,5 +1,5 @@
 /** Generators of valid wire resources, small enough that keys collide often. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { Resources } from '../../../src/offers/resources/resources.js';
 import type * as mesos from '../../../src/wire/gen/mesos.js';
 

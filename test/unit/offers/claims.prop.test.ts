@@ -1,6 +1,6 @@
 /** Random claims, plans, launches and failures, also between the slices of a run. */
 import assert from 'node:assert/strict';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, it } from 'vitest';
 import type { OfferDecision } from '../../../src/offers/allocator/allocator.js';
 import type { HierarchicalAllocator } from '../../../src/offers/allocator/hierarchical-allocator.js';
@@ -287,7 +287,7 @@ const TURN_AT_OFFER_LIMIT: typeof RESERVATION_FREED_LATE = [
 ];
 
 /** Checks the invariants after each step of random sequences, and calls `atEnd` on the emptied cluster. */
-function checkSequences(hasQuota: boolean, atEnd: (model: Model) => void): void {
+async function checkSequences(hasQuota: boolean, atEnd: (model: Model) => void): Promise<void> {
   const names = (Object.keys(STEPS) as StepName[]).filter((name) => hasQuota || name !== 'quota');
   const step = fc.tuple(fc.constantFrom(...FREQUENT, ...FREQUENT, ...names), fc.nat(419), fc.nat(419));
   const property = fc.property(fc.nat(), fc.array(step, { maxLength: 100, size: 'max' }), (seed, steps) => {
@@ -300,12 +300,12 @@ function checkSequences(hasQuota: boolean, atEnd: (model: Model) => void): void 
     atEnd(model);
   });
   const examples = hasQuota ? [RESERVATION_FREED_LATE, TURN_AT_LIMIT] : [TURN_AT_OFFER_LIMIT];
-  fc.assert(property, { numRuns: 1000, examples });
+  await fc.assert(property, { numRuns: 1000, examples });
 }
 
 describe.each([false, true])('claims under random load (quota: %s)', { timeout: 900_000 }, (hasQuota) => {
-  it('keep the invariants, and everything is offered again after their release', () => {
-    checkSequences(hasQuota, (model) => {
+  it('keep the invariants, and everything is offered again after their release', async () => {
+    await checkSequences(hasQuota, (model) => {
       for (const key of KEYS) model.allocator.claims.release(key);
       for (const role of QUOTA_ROLES) model.allocator.updateQuota(role, { guarantees: new Map(), limits: new Map() });
       model.limits.clear();
@@ -316,8 +316,8 @@ describe.each([false, true])('claims under random load (quota: %s)', { timeout: 
     });
   });
 
-  it('are all offered in turn once tasks have finished, unless they can never fit', () => {
-    checkSequences(hasQuota, (model) => {
+  it('are all offered in turn once tasks have finished, unless they can never fit', async () => {
+    await checkSequences(hasQuota, (model) => {
       for (const key of KEYS) model.allocator.claims.pin(key, new Map(), Resources.empty);
       // The places of failed tasks expire first.
       model.nowMs += KEEP_MS.failed;
@@ -429,7 +429,7 @@ class Contest extends ClaimCluster {
   }
 }
 
-it('limits holding in favour of other work, and still starts a gang amid a stream', { timeout: 900_000 }, () => {
+it('limits holding in favour of other work, and still starts a gang amid a stream', { timeout: 900_000 }, async () => {
   const property = fc.property(CONTEST, (options) => {
     const { agents, bystander, isReplaced, nodes, services, stream, taskMs } = options;
     const isShort = taskMs < 90_000;
@@ -442,5 +442,5 @@ it('limits holding in favour of other work, and still starts a gang amid a strea
     while (!contest.hasStarted && contest.nowMs < untilMs) contest.step();
     assert(contest.hasStarted || !mustStart, 'the gang does not start');
   });
-  fc.assert(property, { numRuns: 1000, examples: [[LONG_TASKS], [{ ...LONG_TASKS, services: 1 }]] });
+  await fc.assert(property, { numRuns: 1000, examples: [[LONG_TASKS], [{ ...LONG_TASKS, services: 1 }]] });
 });

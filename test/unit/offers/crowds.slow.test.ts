@@ -15,7 +15,7 @@ describe('the allocator with many roles or frameworks', () => {
     const endMs = performance.now() + SOAK_MS;
     let seed = isLong ? randomInt(2 ** 30) : testSeed();
     do {
-      const violation = findViolation({ ...search, seed });
+      const violation = await findViolation({ ...search, seed });
       if (violation !== undefined)
         throw new Error(`${violation}\nTo repeat it: MESOCTL_SEED=${seed} npm run test:system -- crowds.slow`);
       seed += 1;

@@ -49,7 +49,7 @@ describe('inverse offers', () => {
     allocator.addFramework(framework('f', ['r']), new Map());
     for (const id of ['a', 'b']) allocator.updateUnavailability(id, SOON);
     const slices = [];
-    for (let more = true; more; ) {
+    for (let more = true; more;) {
       const slice = allocator.allocate(undefined, 0, 1);
       slices.push(slice.inverseOffers.length);
       more = slice.more;

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { isRejection, type Rejection } from '../../../src/base/rejection.js';
 import {
@@ -81,8 +81,8 @@ describe('properties of offer operations', () => {
     Resources.of(list.filter(({ disk, type }) => disk?.persistence === undefined && type === 'SCALAR')),
   );
 
-  it('UNRESERVE undoes RESERVE, one level or two, in either format', () => {
-    fc.assert(
+  it('UNRESERVE undoes RESERVE, one level or two, in either format', async () => {
+    await fc.assert(
       fc.property(free, others, fc.boolean(), fc.boolean(), (list, rest, refined, old) => {
         const stack = refined ? [ENG, WEB] : [ENG];
         const reserved = list.map((resource) => ({ ...resource, reservations: stack }));
@@ -96,8 +96,8 @@ describe('properties of offer operations', () => {
     );
   });
 
-  it('RESERVE with a source goes from one reservation to another and back', () => {
-    fc.assert(
+  it('RESERVE with a source goes from one reservation to another and back', async () => {
+    await fc.assert(
       fc.property(free, (list) => {
         const source = list.map((resource) => ({ ...resource, reservations: [ENG] }));
         const resources = list.map((resource) => ({ ...resource, reservations: [ENG, WEB] }));
@@ -110,16 +110,16 @@ describe('properties of offer operations', () => {
     );
   });
 
-  it('DESTROY undoes CREATE', () => {
-    fc.assert(
+  it('DESTROY undoes CREATE', async () => {
+    await fc.assert(
       fc.property(plainDisks, others, (volumes, rest) => {
         expectUndone({ type: 'CREATE', create: { volumes } }, { type: 'DESTROY', destroy: { volumes } }, rest);
       }),
     );
   });
 
-  it('SHRINK_VOLUME undoes GROW_VOLUME', () => {
-    fc.assert(
+  it('SHRINK_VOLUME undoes GROW_VOLUME', async () => {
+    await fc.assert(
       fc.property(plainDisks, fc.integer({ min: 1, max: 50_000 }), others, ([first], milli, rest) => {
         const { shared, ...volume } = first as mesos.Resource;
         const scalar = { value: milli / 1000 };
@@ -136,8 +136,8 @@ describe('properties of offer operations', () => {
     );
   });
 
-  it("an operation on an agent's total ignores allocation roles", () => {
-    fc.assert(
+  it("an operation on an agent's total ignores allocation roles", async () => {
+    await fc.assert(
       fc.property(plainDisks, (volumes) => {
         const conversion = good(operationToConversion({ type: 'CREATE', create: { volumes } }));
         const total = conversion.consumed.unallocated();
@@ -147,8 +147,8 @@ describe('properties of offer operations', () => {
     );
   });
 
-  it('an operation on missing resources is a conflict', () => {
-    fc.assert(
+  it('an operation on missing resources is a conflict', async () => {
+    await fc.assert(
       fc.property(free, (list) => {
         const resources = list.map((resource) => ({ ...resource, reservations: [ENG] }));
         const result = applyOperation(Resources.empty, { type: 'RESERVE', reserve: { resources } });

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { seededRandom } from '../../../src/base/random.js';
 import {
@@ -45,8 +45,8 @@ describe('DRF order', () => {
   it.each([
     { size: 31, charged: 0 },
     { size: 211, charged: 211 },
-  ])('matches a full sort after incremental updates of $size clients', ({ charged, size }) => {
-    fc.assert(
+  ])('matches a full sort after incremental updates of $size clients', async ({ charged, size }) => {
+    await fc.assert(
       fc.property(history({ charged, size }), (commands) => {
         const names = new ScalarNameIndex(new Set());
         const totals = new ClusterTotals();
@@ -124,8 +124,8 @@ describe('DRF order', () => {
 });
 
 describe('weighted draw', () => {
-  it('draws every item exactly once per pass', () => {
-    fc.assert(
+  it('draws every item exactly once per pass', async () => {
+    await fc.assert(
       fc.property(fc.array(fc.integer({ min: 1, max: 9 }), { maxLength: 40 }), fc.nat(), (weights, seed) => {
         const draw = new WeightedDraw(seededRandom(seed));
         draw.reset(weights);
@@ -170,8 +170,8 @@ describe('refuse filters', { timeout: DEADLINE_MS }, () => {
     { weight: 1, arbitrary: fc.record({ kind: fc.constant('agent' as const), agent: fc.nat(3) }) },
   );
 
-  it('block exactly what a list of filters would block', () => {
-    fc.assert(
+  it('block exactly what a list of filters would block', async () => {
+    await fc.assert(
       fc.property(fc.array(command, { maxLength: 400, size: 'max' }), (commands) => {
         const filters = new RefuseFilters();
         let model: { client: number; agent: number; cpus: number; until: number }[] = [];

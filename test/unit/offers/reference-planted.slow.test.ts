@@ -256,7 +256,7 @@ const REFERENCE_MUTATIONS: readonly (readonly [string, Family, Mutation])[] = [
   ],
 ];
 
-function find(
+async function find(
   family: Family,
   mistake: Mutation,
   how: Pick<TrialOptions, 'compares'> & {
@@ -264,11 +264,11 @@ function find(
     readonly options?: string;
     readonly isSliced?: boolean;
   },
-): string | undefined {
+): Promise<string | undefined> {
   const { compares, shrinks = false, options = '', isSliced = true } = how;
   const restore = mistake();
   try {
-    return findViolation({
+    return await findViolation({
       sequences: sequences(family),
       runs: SEQUENCES,
       seed: SEED,
@@ -286,12 +286,12 @@ function find(
 }
 
 describe('injected allocator bugs', () => {
-  it.each(INVARIANT_MUTATIONS)('%s: an invariant is violated', (_, complaint, family, mistake) => {
-    expect(find(family, mistake, { compares: 'nothing' })).toMatch(complaint);
+  it.each(INVARIANT_MUTATIONS)('%s: an invariant is violated', async (_, complaint, family, mistake) => {
+    expect(await find(family, mistake, { compares: 'nothing' })).toMatch(complaint);
   });
 
-  it.each(REFERENCE_MUTATIONS)('%s: the reference disagrees', (_, family, mistake) => {
-    expect(find(family, mistake, { compares: 'offers' })).toMatch(/the reference offers|of the reference/);
+  it.each(REFERENCE_MUTATIONS)('%s: the reference disagrees', async (_, family, mistake) => {
+    expect(await find(family, mistake, { compares: 'offers' })).toMatch(/the reference offers|of the reference/);
   });
 });
 
@@ -312,8 +312,8 @@ const OFFER_LIMIT_MUTATIONS: readonly (readonly [string, Mutation])[] = [
 ];
 
 describe('injected bugs in the limit on outstanding offers', () => {
-  it.each(OFFER_LIMIT_MUTATIONS)('%s: the reference disagrees', (_, mistake) => {
-    const told = find(EVERYTHING, mistake, { compares: 'offers', options: 'bound=2' });
+  it.each(OFFER_LIMIT_MUTATIONS)('%s: the reference disagrees', async (_, mistake) => {
+    const told = await find(EVERYTHING, mistake, { compares: 'offers', options: 'bound=2' });
     expect(told).toMatch(/the reference offers|has \d+ offers of 2/);
   });
 });
@@ -356,9 +356,9 @@ const STATE_CHANGE_MUTATIONS: readonly (readonly [string, RegExp, Family, Mutati
 ];
 
 describe('injected bugs in the handling of state changes', () => {
-  it.each(STATE_CHANGE_MUTATIONS)('%s: the bug is detected', (_, complaint, family, mistake) => {
+  it.each(STATE_CHANGE_MUTATIONS)('%s: the bug is detected', async (_, complaint, family, mistake) => {
     const compares = family === INTERRUPTED ? 'roles' : 'offers';
-    const told = find(family, mistake, { compares, isSliced: family !== INTERRUPTED });
+    const told = await find(family, mistake, { compares, isSliced: family !== INTERRUPTED });
     expect(told).toMatch(complaint);
   });
 });
@@ -390,9 +390,9 @@ const MANY_CLIENT_MUTATIONS: readonly (readonly [string, Mutation])[] = [
 ];
 
 describe('injected bugs that appear only with many clients', () => {
-  it.each(MANY_CLIENT_MUTATIONS)('%s: the reference disagrees', (_, mistake) => {
+  it.each(MANY_CLIENT_MUTATIONS)('%s: the reference disagrees', async (_, mistake) => {
     onTestFinished(mistake());
-    const told = findViolation({
+    const told = await findViolation({
       ...CROWD_SEARCHES['makes the same decisions as the reference allocator'],
       seed: SEED,
     });
@@ -404,7 +404,7 @@ describe('a counterexample', () => {
   it('is printed as a golden script that fails with the bug and passes without it', () => {
     const [, , family, mistake] = INVARIANT_MUTATIONS[0] ?? [];
     if (family === undefined || mistake === undefined) throw new Error('there is a first mistake');
-    const told = find(family, mistake, { compares: 'offers', shrinks: true }) ?? '';
+    const told = await find(family, mistake, { compares: 'offers', shrinks: true }) ?? '';
     const script = told.slice(told.indexOf(SCRIPT_FOLLOWS) + SCRIPT_FOLLOWS.length).trimStart();
     const commands = script.split('\n').filter((line) => /^[a-z-]+ /.test(line) && !line.includes('->'));
     expect(commands.length, script).toBeLessThan(12);

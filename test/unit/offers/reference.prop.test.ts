@@ -6,7 +6,7 @@
  * The sequences derive from the run's seed (test/harness/seed.ts). To run all of them with another seed:
  *   MESOCTL_SEED=$RANDOM npm run test:long -- reference.prop
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
   clusters,
@@ -29,16 +29,16 @@ const DEADLINE_MS = 900_000;
 const SEED = Number(process.env.MESOCTL_SEED);
 
 /** Throws the first violation. It does not use `expect`, so that the long message stays readable. */
-function expectNoViolation(search: Omit<Search, 'seed' | 'shrinks'>): void {
-  const violation = findViolation({ ...search, seed: SEED, shrinks: true, hasBudget: true });
+async function expectNoViolation(search: Omit<Search, 'seed' | 'shrinks'>): Promise<void> {
+  const violation = await findViolation({ ...search, seed: SEED, shrinks: true, hasBudget: true });
   if (violation !== undefined) throw new Error(violation);
 }
 
 describe('the allocator', () => {
   it(
     'decides as the reference does on random clusters',
-    () => {
-      expectNoViolation({
+    async () => {
+      await expectNoViolation({
         sequences: clusters(),
         runs: 5_000,
         terms: (_, seed) => ({ compares: 'offers', checksInvariants: false, options: optionsOf(seed) }),
@@ -57,8 +57,8 @@ describe('the allocator', () => {
     ['about roles that come and go', TURNOVER, 500],
   ] as const)(
     'preserves every invariant through random sequences %s',
-    (_, family, runs) => {
-      expectNoViolation({
+    async (_, family, runs) => {
+      await expectNoViolation({
         sequences: sequences(family),
         runs,
         terms: (budget, seed) => ({ budget, compares: 'offers', checksInvariants: true, options: optionsOf(seed) }),
@@ -72,8 +72,8 @@ describe('the allocator', () => {
     ['about quota', QUOTA],
   ] as const)(
     'preserves all invariants with an offer limit, in sequences %s',
-    (_, family) => {
-      expectNoViolation({
+    async (_, family) => {
+      await expectNoViolation({
         sequences: sequences(family),
         runs: 500,
         terms: (budget, seed) => ({
@@ -95,9 +95,9 @@ describe('the allocator', () => {
     ['when events come between slices, with a limit on outstanding offers', INTERRUPTED, 200, 'bound=2'],
   ] as const)(
     'preserves all invariants %s',
-    (_, family, runs, more) => {
+    async (_, family, runs, more) => {
       const isInterrupted = family === INTERRUPTED;
-      expectNoViolation({
+      await expectNoViolation({
         sequences: sequences(family),
         runs,
         terms: (budget, seed) => ({
@@ -129,10 +129,9 @@ const FLOORS = [
 ] as const;
 
 describe('the random sequences', () => {
-  it('use every command and lead to every kind of offer', () => {
-    const samples = [EVERYTHING, QUOTA, SHARED].flatMap((family) =>
-      fc.sample(sequences(family), { numRuns: 150, seed: 1 }),
-    );
+  it('use every command and lead to every kind of offer', async () => {
+    const draws = [EVERYTHING, QUOTA, SHARED].map((family) => fc.sample(sequences(family), { numRuns: 150, seed: 1 }));
+    const samples = (await Promise.all(draws)).flat();
     const steps = samples.flatMap((moves) =>
       play(moves, { compares: 'offers', checksInvariants: false, options: 'region=east' }),
     );
@@ -143,9 +142,9 @@ describe('the random sequences', () => {
     expect(offers.filter((offer) => offer === 'no offers').length / offers.length).toBeLessThan(0.5);
   });
 
-  it.each(FLOORS)('contain each kind of event often enough: %s', (_, family, floors) => {
+  it.each(FLOORS)('contain each kind of event often enough: %s', async (_, family, floors) => {
     const counts = new Map<string, number>();
-    for (const moves of fc.sample(sequences(family), { numRuns: SAMPLES, seed: 2 })) {
+    for (const moves of await fc.sample(sequences(family), { numRuns: SAMPLES, seed: 2 })) {
       const steps = play(moves, { compares: 'nothing', checksInvariants: false, options: 'region=east' });
       for (const kind of new Set(steps.map((step) => step.kind ?? 'options')))
         counts.set(kind, (counts.get(kind) ?? 0) + 1);

@@ -2,7 +2,7 @@
  * Compares offer requests with a reference that has no index and no memory: it tests every request against every agent.
  * Changes also arrive between the slices of a search.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { type Random, seededRandom } from '../../../src/base/random.js';
 import type { OfferDecision } from '../../../src/offers/allocator/allocator.js';
@@ -236,8 +236,8 @@ class Model extends ClaimCluster {
   }
 }
 
-it('makes the offers and reports that an exhaustive search allows, and misses none', () => {
-  fc.assert(
+it('makes the offers and reports that an exhaustive search allows, and misses none', async () => {
+  await fc.assert(
     fc.property(fc.noShrink(fc.noBias(fc.nat())), fc.constantFrom(4, 1000, 1000), (seed, maxOffers) => {
       const model = new Model(seededRandom(seed), maxOffers);
       for (let step = 0; step < 100; step++) model.act();

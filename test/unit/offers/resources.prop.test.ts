@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { isRejection } from '../../../src/base/rejection.js';
 import {
@@ -13,8 +13,8 @@ import { toPostRefinement, toPreRefinement, validateResources } from '../../../s
 import { additiveResources, anyResources, manyResources, wireResources } from './arbitraries.js';
 
 describe('the resource algebra', () => {
-  it('has commutative and associative addition', () => {
-    fc.assert(
+  it('has commutative and associative addition', async () => {
+    await fc.assert(
       fc.property(anyResources, anyResources, anyResources, (a, b, c) => {
         expect(a.add(b).equals(b.add(a))).toBe(true);
         expect(
@@ -28,8 +28,8 @@ describe('the resource algebra', () => {
     );
   });
 
-  it('counts a repeated operand each time in a sum', () => {
-    fc.assert(
+  it('counts a repeated operand each time in a sum', async () => {
+    await fc.assert(
       fc.property(anyResources, anyResources, fc.integer({ min: 1, max: 4 }), (a, b, times) => {
         const repeated = Array<Resources>(times).fill(a);
         const oneByOne = repeated.reduce((sum, one) => sum.add(one), Resources.empty);
@@ -39,8 +39,8 @@ describe('the resource algebra', () => {
     );
   });
 
-  it('does not mutate operands', () => {
-    fc.assert(
+  it('does not mutate operands', async () => {
+    await fc.assert(
       fc.property(anyResources, anyResources, (a, b) => {
         const before = [a.toWire(), b.toWire()];
         a.add(b);
@@ -52,16 +52,16 @@ describe('the resource algebra', () => {
     );
   });
 
-  it('undoes addition by subtraction', () => {
-    fc.assert(
+  it('undoes addition by subtraction', async () => {
+    await fc.assert(
       fc.property(additiveResources, additiveResources, (a, b) => {
         expect(a.add(b).subtract(b).equals(a)).toBe(true);
       }),
     );
   });
 
-  it('holds the same laws for operands large enough to be indexed', () => {
-    fc.assert(
+  it('holds the same laws for operands large enough to be indexed', async () => {
+    await fc.assert(
       fc.property(manyResources, manyResources, (a, b) => {
         const sum = a.add(b);
         expect(sum.contains(a) && sum.contains(b)).toBe(true);
@@ -72,8 +72,8 @@ describe('the resource algebra', () => {
     );
   });
 
-  it('has sums that contain their operands, and reflexive containment', () => {
-    fc.assert(
+  it('has sums that contain their operands, and reflexive containment', async () => {
+    await fc.assert(
       fc.property(anyResources, anyResources, (a, b) => {
         expect(a.add(b).contains(a)).toBe(true);
         expect(a.contains(a)).toBe(true);
@@ -83,8 +83,8 @@ describe('the resource algebra', () => {
     );
   });
 
-  it('splits without loss: what is contained and the rest make the whole', () => {
-    fc.assert(
+  it('splits without loss: what is contained and the rest make the whole', async () => {
+    await fc.assert(
       fc.property(anyResources, anyResources, (a, b) => {
         const rest = a.subtract(b);
         expect(a.contains(rest)).toBe(true);
@@ -93,8 +93,8 @@ describe('the resource algebra', () => {
     );
   });
 
-  it('adds scalar quantities exactly', () => {
-    fc.assert(
+  it('adds scalar quantities exactly', async () => {
+    await fc.assert(
       fc.property(additiveResources, additiveResources, (a, b) => {
         const [left, right] = [a.nonShared(), b.nonShared()];
         for (const name of ['cpus', 'mem', 'disk'])
@@ -103,8 +103,8 @@ describe('the resource algebra', () => {
     );
   });
 
-  it('round-trips allocation to a role, and partitions by role', () => {
-    fc.assert(
+  it('round-trips allocation to a role, and partitions by role', async () => {
+    await fc.assert(
       fc.property(anyResources, (a) => {
         const plain = a.unallocated();
         expect(plain.allocatedTo('eng').unallocated().equals(plain)).toBe(true);
@@ -116,8 +116,8 @@ describe('the resource algebra', () => {
     );
   });
 
-  it('round-trips through the pre- and post-refinement wire formats', () => {
-    fc.assert(
+  it('round-trips through the pre- and post-refinement wire formats', async () => {
+    await fc.assert(
       fc.property(wireResources, (wire) => {
         expect(validateResources(wire)).toBeUndefined();
         const resources = Resources.of(wire);
@@ -131,8 +131,8 @@ describe('the resource algebra', () => {
     );
   });
 
-  it('round-trips plain resources through text', () => {
-    fc.assert(
+  it('round-trips plain resources through text', async () => {
+    await fc.assert(
       fc.property(anyResources, (a) => {
         const simple = a.filter(({ kind, allocationRole }) => {
           return (
@@ -146,8 +146,8 @@ describe('the resource algebra', () => {
     );
   });
 
-  it('returns the same object if an operation changes nothing', () => {
-    fc.assert(
+  it('returns the same object if an operation changes nothing', async () => {
+    await fc.assert(
       fc.property(anyResources, (a) => {
         expect(a.add(Resources.empty)).toBe(a);
         expect(Resources.empty.add(a)).toBe(a);
@@ -168,8 +168,8 @@ describe('ranges against a model of plain sets', () => {
   };
   const sorted = (numbers: Iterable<number>) => [...numbers].sort((a, b) => a - b);
 
-  it('adds, subtracts, contains and counts like sets of integers', () => {
-    fc.assert(
+  it('adds, subtracts, contains and counts like sets of integers', async () => {
+    await fc.assert(
       fc.property(members, members, (a, b) => {
         const [left, right] = [toRanges(a), toRanges(b)];
         expect(toMembers(addRanges(left, right))).toEqual(sorted(new Set([...a, ...b])));
@@ -180,8 +180,8 @@ describe('ranges against a model of plain sets', () => {
     );
   });
 
-  it('merges adjacent ranges, so that equal sets have equal lists', () => {
-    fc.assert(
+  it('merges adjacent ranges, so that equal sets have equal lists', async () => {
+    await fc.assert(
       fc.property(members, members, (a, b) => {
         expect(addRanges(toRanges(a), toRanges(b))).toEqual(toRanges([...new Set([...a, ...b])]));
         expect(subtractRanges(toRanges(a), toRanges(b))).toEqual(toRanges(a.filter((n) => !b.includes(n))));

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { SlotSet } from '../../../src/offers/allocator/slot-set.js';
 
@@ -12,8 +12,8 @@ describe('slot set', () => {
   // Slots at the word boundaries of both bitmap levels, and arbitrary ones.
   const slot = fc.oneof(fc.constantFrom(0, 31, 32, 1_023, 1_024, 32_767, 32_768), fc.nat(60_000));
 
-  it('matches a Set of numbers and lists members in ascending order', () => {
-    fc.assert(
+  it('matches a Set of numbers and lists members in ascending order', async () => {
+    await fc.assert(
       fc.property(fc.array(fc.tuple(slot, fc.boolean()), { maxLength: 200, size: 'max' }), (steps) => {
         const set = new SlotSet();
         const model = new Set<number>();

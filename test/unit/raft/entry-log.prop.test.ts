@@ -1,5 +1,5 @@
 /** Checks `EntryLog`, with its term runs and in-memory window, against a plain array. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { EMPTY_CONFIGURATION } from '../../../src/raft/core/configuration.js';
 import { EntryLog } from '../../../src/raft/core/entry-log.js';
@@ -26,8 +26,8 @@ const command = fc.oneof(
   { weight: 3, arbitrary: fc.constant({ kind: 'persist' as const }) },
 );
 
-it('EntryLog matches a plain array, and reports only persisted entries as stable', () => {
-  fc.assert(
+it('EntryLog matches a plain array, and reports only persisted entries as stable', async () => {
+  await fc.assert(
     fc.property(fc.array(command, { maxLength: 60 }), (commands) => {
       const log = new EntryLog(
         {

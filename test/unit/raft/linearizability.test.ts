@@ -1,5 +1,5 @@
 /** The linearizability checker rejects invalid histories and accepts valid ones. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { findViolation, isLinearizable, type Operation } from '../../sim/linearizability.js';
 
@@ -45,14 +45,14 @@ describe('non-linearizable histories', () => {
   });
 });
 
-it('accepts every history of an atomic register with overlapping calls', () => {
+it('accepts every history of an atomic register with overlapping calls', async () => {
   const call = fc.record({
     kind: fc.constantFrom('write', 'read'),
     before: fc.nat(20),
     after: fc.nat(20),
     lost: fc.nat(9),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(call, { maxLength: 12 }), (calls) => {
       let value: string | undefined;
       const history = calls.map(({ kind, before, after, lost }, i): Operation => {

@@ -2,7 +2,7 @@
 // data must survive, and the state machine must match the applied entries.
 import { rmSync } from 'node:fs';
 import { dirname } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type { Entry, HardState } from '../../../src/raft/core/protocol.js';
 import type { LogStore } from '../../../src/raft/sqlite/log-store.js';
@@ -137,9 +137,9 @@ class Run {
   }
 }
 
-test('exactly the committed data survives crashes and restarts', () => {
+test('exactly the committed data survives crashes and restarts', async () => {
   let [compacted, crashes] = [0, 0];
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { minLength: 20, maxLength: 80 }), (steps) => {
       const run = new Run();
       try {

@@ -1,7 +1,7 @@
 /**
  * Checks quorum computation against a naive model, and membership changes against the guarantees of joint consensus.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { isRejection } from '../../../src/base/rejection.js';
 import {
@@ -28,8 +28,8 @@ function holds(group: readonly MemberId[], has: (id: MemberId) => boolean): bool
 }
 
 describe('majorities', () => {
-  it('a quorum has reached a value exactly if more than half of each side has', () => {
-    fc.assert(
+  it('a quorum has reached a value exactly if more than half of each side has', async () => {
+    await fc.assert(
       fc.property(someIds, fc.oneof(fc.constant([]), someIds), values, (voters, outgoing, reached) => {
         const of = (id: MemberId) => reached[IDS.indexOf(id)] ?? 0;
         const value = highestReachedByQuorum(configurationOf(voters, outgoing), of);
@@ -41,9 +41,9 @@ describe('majorities', () => {
     );
   });
 
-  it('an election is won, lost or pending according to the majority of each side', () => {
+  it('an election is won, lost or pending according to the majority of each side', async () => {
     const ballot = fc.array(fc.constantFrom(true, false, undefined), { minLength: 7, maxLength: 7 });
-    fc.assert(
+    await fc.assert(
       fc.property(someIds, fc.oneof(fc.constant([]), someIds), ballot, (voters, outgoing, votes) => {
         const cast = new Map(IDS.flatMap((id, i) => (votes[i] === undefined ? [] : [[id, votes[i]] as const])));
         const sides = outgoing.length === 0 ? [voters] : [voters, outgoing];
@@ -63,8 +63,8 @@ const change: fc.Arbitrary<MembershipChange> = fc.oneof(
 );
 
 describe('changes of membership', () => {
-  it('quorums of consecutive configurations always overlap', () => {
-    fc.assert(
+  it('quorums of consecutive configurations always overlap', async () => {
+    await fc.assert(
       fc.property(
         someIds,
         fc.array(fc.array(change, { minLength: 1, maxLength: 4 }), { maxLength: 8 }),

@@ -2,7 +2,7 @@
 // state, and the registry invariants hold.
 
 import Sqlite from 'better-sqlite3';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { isRejection } from '../../../src/base/rejection.js';
 import type { RegistryState } from '../../../src/daemon/master/core/protocol.js';
@@ -157,7 +157,7 @@ function checkStore(expected: MemoryStore, machine: RegistryStateMachine): void 
   for (const name of ['n', 'm', 'o']) {
     const found: unknown[] = [];
     let after: string | undefined;
-    for (let more = true; more; ) {
+    for (let more = true; more;) {
       const { entries, owner } = ask({ read: { namespace: name, after, limit: 1 } });
       expect(owner).toBe(expected.owners.get(name));
       found.push(...(entries?.entries ?? []));
@@ -174,8 +174,8 @@ function checkStore(expected: MemoryStore, machine: RegistryStateMachine): void 
   );
 }
 
-test('the in-memory and SQLite registries agree on every result and on the state', () => {
-  fc.assert(
+test('the in-memory and SQLite registries agree on every result and on the state', async () => {
+  await fc.assert(
     fc.property(fc.array(operation, { minLength: 1, maxLength: 60 }), (operations) => {
       const store = new MemoryRegistryStore();
       const { machine, close } = createMachine();

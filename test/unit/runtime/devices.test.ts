@@ -1,5 +1,5 @@
 /** Device rules and the eBPF filter compiled from them, run in a small interpreter. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { isRejection } from '../../../src/base/rejection.js';
 import { findAllowedDevices } from '../../../src/runtime/devices/allowed-devices.js';
@@ -69,8 +69,8 @@ describe('the eBPF device filter', () => {
     );
   }
 
-  it('allows an access exactly if the rules for one device pattern allow it', () => {
-    fc.assert(
+  it('allows an access exactly if the rules for one device pattern allow it', async () => {
+    await fc.assert(
       fc.property(
         fc.array(rule, { maxLength: 6 }),
         fc.record({ type, major: number, minor: number, access }),

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { isRejection } from '../../../src/base/rejection.js';
 import { describeLaunchFailure, launchError } from '../../../src/runtime/launcher/failure.js';
@@ -30,8 +30,8 @@ function decode(chunks: readonly Buffer[]): readonly LauncherEvent[] | undefined
 }
 
 describe('the launcher event decoder', () => {
-  it('decodes the same events for any chunking', () => {
-    fc.assert(
+  it('decodes the same events for any chunking', async () => {
+    await fc.assert(
       fc.property(events, fc.array(fc.integer({ min: 1, max: 50 })), (frames, cuts) => {
         const stream = Buffer.concat(frames);
         const chunks: Buffer[] = [];
@@ -47,8 +47,8 @@ describe('the launcher event decoder', () => {
     );
   });
 
-  it('never throws on random bytes', () => {
-    fc.assert(
+  it('never throws on random bytes', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 200 }), (bytes) => {
         decode([Buffer.from(bytes)]);
       }),
@@ -85,10 +85,10 @@ describe('a launch plan', () => {
     return fields;
   };
 
-  it('carries arguments and environment byte for byte', () => {
+  it('carries arguments and environment byte for byte', async () => {
     const text = fc.string({ unit: 'binary', maxLength: 50 }).filter((value) => !value.includes('\0'));
     const name = text.filter((value) => value !== '' && !value.includes('='));
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(text, { minLength: 1 }), fc.dictionary(name, text), (argv, environment) => {
         const fields = fieldsOf(encodeLaunchPlan({ ...plan, argv, environment }));
         const of = (field: number) =>

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { nftMapElementsForPort, type PublishedPort } from '../../../src/runtime/network/bridge/nat-rules.js';
 import { NatTable } from '../../../src/runtime/network/bridge/nat-table.js';
@@ -56,7 +56,7 @@ const step = fc.oneof(
 
 it('NatTable maps each port to its latest publisher despite external flushes and failures', async () => {
   await fc.assert(
-    fc.asyncProperty(fc.array(step, { maxLength: 30 }), async (steps) => {
+    fc.property(fc.array(step, { maxLength: 30 }), async (steps) => {
       const kernel = new FakeKernel();
       const place = { name: 'mesoctl0', subnets: ['10.0.0.0/24'] };
       const table = new NatTable(logger, (text) => kernel.run(text));

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { compileFilter, type SeccompTarget } from '../../../src/runtime/seccomp/filter.js';
 import { parseProfile, SECCOMP_ACTION_CODES, type SeccompArgCondition } from '../../../src/runtime/seccomp/profile.js';
@@ -150,7 +150,7 @@ describe('a seccomp filter', () => {
     }
   });
 
-  it('compares arguments of 64 bits', () => {
+  it('compares arguments of 64 bits', async () => {
     const value = fc.oneof(
       fc.bigInt({ min: 0n, max: ALL_CAPABILITIES }),
       fc.bigInt({ min: 0n, max: 3n }),
@@ -163,7 +163,7 @@ describe('a seccomp filter', () => {
       other: value,
     });
     const calls = fc.tuple(condition, condition, value, value);
-    fc.assert(
+    await fc.assert(
       fc.property(calls, ([first, second, one, two]) => {
         const conditions = [first, { ...second, index: 3 }] as readonly SeccompArgCondition[];
         const circumstances = { capabilities: 0n, architectures: [] };

@@ -1,5 +1,5 @@
 // Container output frames decode the same wherever the stream is split.
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { type ContainerOutput, OutputDecoder } from '../../../src/runtime/streams/frames.js';
 
@@ -21,9 +21,9 @@ function joined(outputs: readonly ContainerOutput[]): readonly (readonly [string
   return all;
 }
 
-it('any chunking gives the same output', () => {
+it('any chunking gives the same output', async () => {
   const written = fc.array(fc.tuple(fc.constantFrom(1, 2), fc.uint8Array({ maxLength: 30 })), { maxLength: 10 });
-  fc.assert(
+  await fc.assert(
     fc.property(written, fc.array(fc.integer({ min: 1, max: 12 }), { minLength: 1 }), (frames, sizes) => {
       const bytes = Buffer.concat(frames.map(([type, data]) => frame(type, data)));
       const decoder = new OutputDecoder();

@@ -10,7 +10,7 @@ import {
   utimesSync,
   writeFileSync,
 } from 'node:fs';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { systemClock } from '../../../src/base/system/clock.js';
 import { createLogger } from '../../../src/base/system/logger.js';
@@ -61,8 +61,8 @@ describe('garbage collection rules', () => {
     expect(schedule.takeDue(1000)).toEqual([]);
   });
 
-  it('collects each path once, those with the least remaining time first', () => {
-    fc.assert(
+  it('collects each path once, those with the least remaining time first', async () => {
+    await fc.assert(
       fc.property(
         fc.array(fc.nat(WEEK_MS), { maxLength: 20 }),
         fc.double({ min: 0, max: 1, noNaN: true }),

@@ -1,6 +1,6 @@
 /** Issuing and verifying node certificates. test/interop/certificates.test.ts checks them with OpenSSL. */
 import { createPrivateKey, generateKeyPairSync, X509Certificate } from 'node:crypto';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
   computeCaPin,
@@ -118,12 +118,12 @@ describe('keys and names', () => {
     [`${'a'.repeat(64)}.b`, false],
   ])('isHostnameOrIp(%j) is %j', (text, right) => expect(isHostnameOrIp(text)).toBe(right));
 
-  it('IPv6 addresses round-trip through a certificate', () => {
+  it('IPv6 addresses round-trip through a certificate', async () => {
     const groups = fc.array(fc.oneof(fc.constant(0), fc.integer({ min: 0, max: 0xffff })), {
       minLength: 8,
       maxLength: 8,
     });
-    fc.assert(
+    await fc.assert(
       fc.property(groups, (numbers) => {
         const address = numbers.map((number) => number.toString(16)).join(':');
         const read = new X509Certificate(certificate({ names: [address] })).checkIP(address);

@@ -1,6 +1,6 @@
 // Checks --acls against a model of Mesos' local authorizer, which splits rules at role patterns, treats requests as
 // entities, and uses a match matrix and an allow matrix.
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { isRejection } from '../../../src/base/rejection.js';
 import { ACCESS_LEVELS, type Caller } from '../../../src/security/caller.js';
@@ -65,8 +65,8 @@ const entity = (values: readonly string[]) =>
 const rule = fc.record<WrittenRule>({ principals: entity(NAMES), roles: entity(ROLES) });
 const asked = ROLES.filter((role) => !role.endsWith('%'));
 
-it('ACL decisions match the Mesos model for known and unknown principals and roles', () => {
-  fc.assert(
+it('ACL decisions match the Mesos model for known and unknown principals and roles', async () => {
+  await fc.assert(
     fc.property(fc.array(rule, { maxLength: 5 }), fc.boolean(), (rules, permissive) => {
       const acls = parseAcls({ permissive, reserve_resources: rules });
       if (isRejection(acls)) throw new Error(acls.message);
@@ -85,7 +85,7 @@ it('ACL decisions match the Mesos model for known and unknown principals and rol
   );
 });
 
-it('approvesAll implies approves for every object', () => {
+it('approvesAll implies approves for every object', async () => {
   const name = fc.option(fc.constantFrom('web', 'web/a', 'db', 'www', 'root', 'me', ''), { nil: undefined });
   const names = fc.option(fc.subarray(['web', 'web/%', 'www', 'root']), { nil: undefined });
   const caller = fc.record<Caller>({
@@ -101,7 +101,7 @@ it('approvesAll implies approves for every object', () => {
     roles: fc.option(fc.subarray(['web', 'db']), { nil: undefined }),
   });
   const actions = ['administer', 'view_masters', ...(Object.keys(MESOS_ACTIONS) as MesosActionName[])] as const;
-  fc.assert(
+  await fc.assert(
     fc.property(caller, object, fc.array(rule, { maxLength: 2 }), fc.boolean(), (who, what, rules, permissive) => {
       const acls = parseAcls({ permissive, view_roles: rules });
       if (isRejection(acls)) throw new Error(acls.message);

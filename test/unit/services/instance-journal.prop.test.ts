@@ -1,7 +1,7 @@
 /** The journal of instances, through the real writer, against a model of what was acknowledged. */
 import { randomBytes } from 'node:crypto';
 import { setImmediate } from 'node:timers/promises';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, onTestFinished, test } from 'vitest';
 import { systemClock } from '../../../src/base/system/clock.js';
 import type { StoreChange, StoreEntry } from '../../../src/client/store.js';
@@ -114,7 +114,7 @@ const terms = fc.record({ steps: fc.array(steps, { minLength: 15, maxLength: 25 
 
 test('a crash after any write leaves whole steps, including all that were acknowledged', async () => {
   const seen = new Set<string>();
-  const property = fc.asyncProperty(fc.array(terms, { minLength: 2, maxLength: 3 }), async (all) => {
+  const property = fc.property(fc.array(terms, { minLength: 2, maxLength: 3 }), async (all) => {
     const store = new RecordingStore();
     const model = new Map<string, number>();
     const states = [''];

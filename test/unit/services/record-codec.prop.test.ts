@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { Deployment, Group } from '../../../src/services/core/model/records.js';
 import type { StoredRecord, StoredRecordId } from '../../../src/services/core/protocol/protocol.js';
@@ -163,8 +163,8 @@ function decodeAll(records: RecordCodec, entries: Parameters<RecordCodec['decode
 }
 
 describe('records in the store', () => {
-  it('are read back unchanged across scheduler takeovers', () => {
-    fc.assert(
+  it('are read back unchanged across scheduler takeovers', async () => {
+    await fc.assert(
       fc.property(fc.array(fc.array(changes, { maxLength: 30 }), { maxLength: 6 }), (terms) => {
         const store = new Map<string, Uint8Array>();
         const model = new Model();
@@ -190,8 +190,8 @@ describe('records in the store', () => {
     );
   });
 
-  it('keep the configuration of an instance under the key that every release reads', () => {
-    fc.assert(
+  it('keep the configuration of an instance under the key that every release reads', async () => {
+    await fc.assert(
       fc.property(instances, (instance) => {
         const change = { type: 'persist', kind: 'put', record: { kind: 'instance', instance } } as const;
         const pages = Array.from(
@@ -204,8 +204,8 @@ describe('records in the store', () => {
     );
   });
 
-  it('are the same whether a step is encoded at once or change by change', () => {
-    fc.assert(
+  it('are the same whether a step is encoded at once or change by change', async () => {
+    await fc.assert(
       fc.property(fc.array(changes, { maxLength: 60 }), (step) => {
         const read = (lots: readonly (readonly RecordChange[])[]) => {
           const kept = new RecordCodec();

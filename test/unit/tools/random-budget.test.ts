@@ -1,5 +1,5 @@
 /** The CPU time budget of properties. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { cpuBudget, withoutBudget } from '../../harness/random-budget.js';
 
@@ -23,14 +23,14 @@ function check(budgetMs: number, holds: (value: number) => boolean, plugins: fc.
   });
 }
 
-it('passes after the minimum number of cases when the budget is spent', () => {
-  expect(check(0, () => true)).toMatchObject({ failed: false, interrupted: true, numRuns: 3 });
+it('passes after the minimum number of cases when the budget is spent', async () => {
+  expect(await check(0, () => true)).toMatchObject({ failed: false, interrupted: true, numRuns: 3 });
 });
 
-it('runs every case of an exempt property', () => {
-  expect(check(0, () => true, [withoutBudget])).toMatchObject({ failed: false, numRuns: 50 });
+it('runs every case of an exempt property', async () => {
+  expect(await check(0, () => true, [withoutBudget])).toMatchObject({ failed: false, numRuns: 50 });
 });
 
-it('shrinks a counterexample completely after the budget is spent', () => {
-  expect(check(0, (value) => value < 1000)).toMatchObject({ failed: true, counterexample: [1000] });
+it('shrinks a counterexample completely after the budget is spent', async () => {
+  expect(await check(0, (value) => value < 1000)).toMatchObject({ failed: true, counterexample: [1000] });
 });

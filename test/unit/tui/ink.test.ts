@@ -1,5 +1,5 @@
 /** Tests the integration of Ink and its patches (tools/ink), as they are bundled for a release. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import CellOutput from '../../../node_modules/ink/build/output.js';
 import { createClusterModel } from '../../../src/views/model/stream-model.js';
@@ -56,7 +56,7 @@ it("joins texts into the same cells as Ink's own output", async () => {
   const writes = fc.array(fc.record({ x: fc.nat(20), y: fc.nat(4), text }), { maxLength: 6 });
   const emulator = new Emulator(size.width, size.height);
   await fc.assert(
-    fc.asyncProperty(writes, async (all) => {
+    fc.property(writes, async (all) => {
       const draw = async (output: Pick<CellOutput, 'write' | 'get'>) => {
         for (const write of all) output.write(write.x, write.y, write.text, { transformers: [] });
         await emulator.write(diffFrame(undefined, output.get().output.split('\n')));

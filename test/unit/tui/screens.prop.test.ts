@@ -2,7 +2,7 @@
  * For any input, cluster event, terminal size and name: a frame has exactly as many lines as the terminal, no line is
  * wider than it, the only escape sequences are our own colours, and nothing throws.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { ClusterModel } from '../../../src/views/model/cluster-model.js';
 import { createClusterModel } from '../../../src/views/model/stream-model.js';
@@ -272,8 +272,8 @@ function answer(ui: Ui, command: UiCommand, text: string, nowMs: number): void {
 }
 
 describe('top', () => {
-  it('draws well-formed frames for any keys, events and terminal sizes', () => {
-    fc.assert(
+  it('draws well-formed frames for any keys, events and terminal sizes', async () => {
+    await fc.assert(
       fc.property(
         fc.record({ columns: fc.integer({ min: 1, max: 220 }), rows: fc.integer({ min: 1, max: 70 }) }),
         theme,
@@ -308,7 +308,7 @@ describe('top', () => {
     );
   });
 
-  it('draws well-formed frames for apps and jobs with arbitrary names and messages', () => {
+  it('draws well-formed frames for apps and jobs with arbitrary names and messages', async () => {
     const ofServices = fc.constantFrom(...'8 8 a a enter enter enter escape x d s b w i f l j tab 3 y'.split(' '));
     const steps = fc.array(
       fc.oneof(
@@ -317,7 +317,7 @@ describe('top', () => {
       ),
       { minLength: 10, maxLength: 50 },
     );
-    fc.assert(
+    await fc.assert(
       fc.property(name, theme, fc.integer({ min: 40, max: 140 }), steps, (text, shownIn, width, all) => {
         let [columns, rows] = [width, 24];
         const driver = new ServicesDriver({ columns, rows, theme: shownIn }).sayEverywhere(text).press('8');
@@ -336,8 +336,8 @@ describe('top', () => {
     );
   });
 
-  it('never kills or tears down without a separate confirming key press', () => {
-    fc.assert(
+  it('never kills or tears down without a separate confirming key press', async () => {
+    await fc.assert(
       fc.property(
         fc.array(
           fc.oneof(

@@ -1,5 +1,5 @@
 /** The short forms of the web UI's editor read and write the text of a definition. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { parse } from 'yaml';
 import { parseDefinitions } from '../../../src/services/formats/parse-definitions.js';
@@ -56,7 +56,7 @@ const HOSTILE = [
   '2027-01-05',
 ];
 
-test('a variable keeps its text for the master and for readers of YAML 1.1', () => {
+test('a variable keeps its text for the master and for readers of YAML 1.1', async () => {
   const check = (value: string) => {
     for (const origin of ['kind: app\nname: a\ncmd: x\n', '{ kind: app, name: a, cmd: x, env: { B: c } }']) {
       const variables = [{ id: 0, name: 'NO', value, isSecret: false }];
@@ -68,7 +68,7 @@ test('a variable keeps its text for the master and for readers of YAML 1.1', () 
     }
   };
   for (const value of [...TRICKY, ...HOSTILE]) check(value);
-  fc.assert(fc.property(fc.string(), check));
+  await fc.assert(fc.property(fc.string(), check));
 });
 
 test('a change keeps comments, nested settings, other keys and the spelling of other values', () => {

@@ -1,5 +1,5 @@
 // Properties of the codecs over messages of every type.
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { isRejection, type Rejection } from '../../../src/base/rejection.js';
 import { decodeProtobuf, encodeProtobuf } from '../../../src/wire/codec.js';
@@ -16,8 +16,8 @@ function must<T>(value: T | Rejection): T {
 }
 
 describe('any message', () => {
-  it('survives JSON -> protobuf -> JSON', () => {
-    fc.assert(
+  it('survives JSON -> protobuf -> JSON', async () => {
+    await fc.assert(
       fc.property(fc.constantFrom(...MESSAGE_TYPES), seeds, (type, seed) => {
         const text = encodeJson(type, randomMessage(type, new Dice(seed)));
         const fromText = must(decodeJson(type, text));
@@ -28,8 +28,8 @@ describe('any message', () => {
     );
   });
 
-  it('survives protobuf, value by value', () => {
-    fc.assert(
+  it('survives protobuf, value by value', async () => {
+    await fc.assert(
       fc.property(fc.constantFrom(...MESSAGE_TYPES), seeds, (type, seed) => {
         const message = randomMessage(type, new Dice(seed));
         const bytes = encodeProtobuf(type, message);
@@ -40,8 +40,8 @@ describe('any message', () => {
     );
   });
 
-  it('is one line of ASCII as JSON', () => {
-    fc.assert(
+  it('is one line of ASCII as JSON', async () => {
+    await fc.assert(
       fc.property(fc.constantFrom(...MESSAGE_TYPES), seeds, (type, seed) => {
         expect(encodeJson(type, randomMessage(type, new Dice(seed)))).toMatch(/^[\x20-\x7f]*$/);
       }),
@@ -49,9 +49,9 @@ describe('any message', () => {
     );
   });
 
-  it('that is split and joined on the wire merges to the same message', () => {
+  it('that is split and joined on the wire merges to the same message', async () => {
     // Concatenating the encodings of two messages is their merge: singular fields of the second win, lists append.
-    fc.assert(
+    await fc.assert(
       fc.property(fc.constantFrom(...MESSAGE_TYPES), seeds, (type, seed) => {
         const message = randomMessage(type, new Dice(seed));
         const parts = type.fields.map((field) => {
@@ -79,8 +79,8 @@ function fieldBytes(type: (typeof MESSAGE_TYPES)[number], message: Record<string
 describe('a RecordIO stream', () => {
   const payloads = fc.array(fc.uint8Array({ minLength: 1, maxLength: 200 }), { maxLength: 8 });
 
-  it('decodes the same for any chunking', () => {
-    fc.assert(
+  it('decodes the same for any chunking', async () => {
+    await fc.assert(
       fc.property(payloads, fc.array(fc.integer({ min: 1, max: 70 }), { minLength: 1 }), (records, sizes) => {
         const stream = Buffer.concat(records.map((record) => encodeRecord(record)));
         const decoder = new RecordDecoder({ maxRecordBytes: 1000 });

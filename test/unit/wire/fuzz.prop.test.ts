@@ -149,7 +149,7 @@ function recordCase(dice: Dice): Outcome {
   const stream = Buffer.concat(Array.from({ length: dice.roll(4) }, () => encodeRecord(dice.bytes(1 + dice.roll(50)))));
   const bytes = dice.chance(4) ? stream : mutate(stream, dice);
   const decoder = new RecordDecoder({ maxRecordBytes: 60 });
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     const size = 1 + dice.roll(20);
     const records = decoder.push(bytes.subarray(at, at + size));
     if (isRejection(records)) return checkOutcome(records, () => undefined);

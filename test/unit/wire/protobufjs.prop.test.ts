@@ -2,7 +2,7 @@
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import protobuf from 'protobufjs';
 import { describe, expect, it } from 'vitest';
 import { isRejection } from '../../../src/base/rejection.js';
@@ -68,8 +68,8 @@ describe('the protobuf codec and protobufjs', () => {
   const seeds = fc.integer({ min: 0, max: 0xffff_ffff });
   const cases = fc.tuple(fc.constantFrom(...MESSAGE_TYPES.filter((type) => !holdsProto3(type))), seeds);
 
-  it('agree on messages that mesoctl encodes', () => {
-    fc.assert(
+  it('agree on messages that mesoctl encodes', async () => {
+    await fc.assert(
       fc.property(cases, ([type, seed]) => {
         const message = randomMessage(type, new Dice(seed), { keys });
         const theirs = root.lookupType(type.fullName);
@@ -80,8 +80,8 @@ describe('the protobuf codec and protobufjs', () => {
     );
   });
 
-  it('agree on messages that protobufjs encodes', () => {
-    fc.assert(
+  it('agree on messages that protobufjs encodes', async () => {
+    await fc.assert(
       fc.property(cases, ([type, seed]) => {
         const message = randomMessage(type, new Dice(seed), { keys });
         const theirs = root.lookupType(type.fullName);

@@ -123,7 +123,7 @@ export async function rotateClusterCa(
     console.hint('Next: mesoctl security show   and when all nodes have the new CA: mesoctl security rotate --finish');
     return undefined;
   }
-  for (const untilMs = nowMs() + timeoutMs; ; ) {
+  for (const untilMs = nowMs() + timeoutMs; ;) {
     const { nodes = [] } = await readNodes(session);
     const late = nodes.filter(({ authority, connected }) => connected === true && authority !== signer);
     if (late.length === 0)

@@ -105,7 +105,7 @@ async function storeTeams(teams: readonly Team[], flags: ChangeFlags, session: T
   const changes = [];
   // Retries refused teams while others still succeed, because a team may need a domain or guarantee that another team
   // in this batch must release first.
-  for (let pending = teams; pending.length > 0; ) {
+  for (let pending = teams; pending.length > 0;) {
     const refusals = new Map<Team, string>();
     for (const team of pending)
       try {

@@ -146,7 +146,7 @@ async function* readAll(body: Readable): AsyncGenerator<Buffer> {
 }
 
 async function writeAll(handle: FileHandle, chunk: Buffer): Promise<void> {
-  for (let done = 0; done < chunk.length; ) done += (await handle.write(chunk, done)).bytesWritten;
+  for (let done = 0; done < chunk.length;) done += (await handle.write(chunk, done)).bytesWritten;
 }
 
 function truncatedError(bytes: number, sizeBytes: number): MesoError {

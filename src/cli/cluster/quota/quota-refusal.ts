@@ -21,11 +21,7 @@ export interface RejectedQuotaChange {
 }
 
 export type QuotaRejectionReason =
-  | 'LIMIT_ABOVE_PARENT'
-  | 'GUARANTEE_BELOW_CHILDREN'
-  | 'LIMIT_BELOW_USE'
-  | 'BEYOND_CLUSTER'
-  | 'ROLE_NOT_LISTED';
+  'LIMIT_ABOVE_PARENT' | 'GUARANTEE_BELOW_CHILDREN' | 'LIMIT_BELOW_USE' | 'BEYOND_CLUSTER' | 'ROLE_NOT_LISTED';
 
 interface Explanation {
   readonly reason: QuotaRejectionReason;

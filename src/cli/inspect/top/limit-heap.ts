@@ -1,8 +1,8 @@
 /** Keeps the heap of a long-running `top` close to its live data. `test/bench/top.ts --memory` measures the effect. */
-import { constants, type NodeGCPerformanceDetail, type PerformanceEntry, PerformanceObserver } from 'node:perf_hooks';
+import { constants, type PerformanceEntry, PerformanceObserver } from 'node:perf_hooks';
 import { getHeapSpaceStatistics, setFlagsFromString } from 'node:v8';
 
-type GcEntry = PerformanceEntry & { readonly detail?: NodeGCPerformanceDetail };
+type GcEntry = PerformanceEntry & { readonly detail?: { readonly kind: number } };
 
 /** The data is long-lived, so collecting sooner than V8's default is cheap. That saves 70 MB at 100,000 tasks. */
 const HEAP_GROWTH_PERCENT = 40;

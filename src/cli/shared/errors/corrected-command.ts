@@ -54,7 +54,7 @@ export function suggestCorrections(syntax: CommandSyntax, typed: readonly string
 
 function splitItems(words: readonly string[], { flags }: CommandSyntax): Item[] {
   const items: Item[] = [];
-  for (let at = 0; at < words.length; ) {
+  for (let at = 0; at < words.length;) {
     const word = words[at] ?? '';
     const length = /^-./.test(word) ? lengthOfFlag(word, flags) : 1;
     const kind = length === undefined ? 'unknown flag' : /^-./.test(word) ? 'flag' : 'argument';

@@ -53,7 +53,7 @@ export class PrefixedLineWriter {
   /** Prefixes each line with the label. `lines` must end with a newline. */
   #labelled(lines: Uint8Array): Uint8Array {
     const out: Uint8Array[] = [];
-    for (let from = 0; from < lines.length; ) {
+    for (let from = 0; from < lines.length;) {
       const end = lines.indexOf(LINE_END, from) + 1;
       out.push(this.#head, lines.subarray(from, end));
       from = end;

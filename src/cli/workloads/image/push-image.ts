@@ -65,7 +65,7 @@ export async function requestPush(
   session: ClusterSession,
 ) {
   const push_image = { name, config, layer_sizes, roles: [...roles], for_role: forRole };
-  for (const deadlineMs = session.nowMs() + COPY_TIMEOUT_MS; session.nowMs() < deadlineMs; ) {
+  for (const deadlineMs = session.nowMs() + COPY_TIMEOUT_MS; session.nowMs() < deadlineMs;) {
     const {
       image,
       missing_layers = [],

@@ -128,7 +128,7 @@ function isoOf(at: number): string {
 
 function timesOf(schedule: Schedule | undefined): readonly number[] {
   const times: number[] = [];
-  for (let at: number | undefined = Date.now(); schedule !== undefined && times.length < TIMES_SHOWN; ) {
+  for (let at: number | undefined = Date.now(); schedule !== undefined && times.length < TIMES_SHOWN;) {
     at = nextDue(schedule, at);
     if (at === undefined) break;
     times.push(at);

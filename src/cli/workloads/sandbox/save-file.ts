@@ -61,7 +61,7 @@ function sparseWriter(file: FileHandle, path: string): ChunkWriter {
     // Extend the file, so that its size is right even if it ends with a hole.
     if (isHole) await orWriteError(path, file.truncate(at + data.length));
     else
-      for (let done = 0; done < data.length; )
+      for (let done = 0; done < data.length;)
         done += (await orWriteError(path, file.write(data, done, data.length - done, at + done))).bytesWritten;
     at += data.length;
   };

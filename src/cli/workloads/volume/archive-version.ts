@@ -61,7 +61,7 @@ export function readAhead(archive: AsyncIterable<Buffer>) {
   return {
     chunks: replay(),
     peekOrigin: async (): Promise<ArchiveOrigin> => {
-      for (let bytes = 0; bytes < HEAD_BYTES; ) {
+      for (let bytes = 0; bytes < HEAD_BYTES;) {
         const next = await rest.next();
         if (next.done) break;
         head.push(next.value);

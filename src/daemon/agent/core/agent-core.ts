@@ -106,7 +106,7 @@ class AgentSteps implements AgentCore {
       this.#onEvent(event);
       reconcileTaskGroups(context);
     }
-    for (let timer = context.timers.pop(now.monotonicMs); timer !== undefined; ) {
+    for (let timer = context.timers.pop(now.monotonicMs); timer !== undefined;) {
       this.#onTimer(timer);
       reconcileTaskGroups(context);
       timer = context.timers.pop(now.monotonicMs);

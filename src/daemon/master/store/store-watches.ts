@@ -128,7 +128,7 @@ class Watch {
 
   async #sendSnapshot(): Promise<void> {
     let after: string | undefined;
-    for (let hasMore = true; hasMore; ) {
+    for (let hasMore = true; hasMore;) {
       this.#merger.beginPage();
       const page = await this.#request.read(after);
       if (this.#isClosed) return;

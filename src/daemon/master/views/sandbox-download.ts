@@ -84,7 +84,7 @@ async function sendAll(exchange: Exchange, download: Download): Promise<void> {
 /** Streams a sandbox file to `writer`. Returns whether the whole file was written. */
 async function copy({ client, first, location }: Download, writer: StreamWriter, reader: Reader): Promise<boolean> {
   let part = first;
-  for (let sent = 0; sent < first.sizeBytes; ) {
+  for (let sent = 0; sent < first.sizeBytes;) {
     if (sent > 0) part = await client.readFile(location.path, sent);
     const data = part.data.subarray(0, first.sizeBytes - sent);
     if (data.length === 0 || reader.isGone) return false;

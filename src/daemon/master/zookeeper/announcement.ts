@@ -77,7 +77,7 @@ export class Announcement {
   }
 
   async #run(): Promise<void> {
-    for (let round = 0; !this.#isEnded; ) {
+    for (let round = 0; !this.#isEnded;) {
       const wasReached = await this.#tryServers(round);
       round = wasReached ? 0 : round + 1;
       await pause(backoffMs(MIN_DELAY_MS, MAX_BACKOFF_MS, round), this.#ended.signal);

@@ -44,7 +44,7 @@ export class ZooKeeperConnection {
   constructor(server: Address, onChange: () => void) {
     this.#onChange = onChange;
     this.#socket = dial(server)
-      .on('data', (chunk) => this.#receive(chunk))
+      .on('data', (chunk: Buffer) => this.#receive(chunk))
       .on('error', (error) => this.drop(error))
       .on('close', () => this.drop(new MesoError('CONNECTION_LOST', 'the server closed the connection')));
   }

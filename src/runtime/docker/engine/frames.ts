@@ -21,7 +21,7 @@ export class FrameDecoder {
 
   /** Decodes a chunk. Throws PROTOCOL for an invalid header, and ENGINE_REFUSED for an error frame. */
   *push(chunk: Buffer): Iterable<EngineOutputChunk> {
-    for (let at = 0; at < chunk.length; ) {
+    for (let at = 0; at < chunk.length;) {
       if (this.#expected === 0) {
         const taken = chunk.copy(this.#header, this.#headerBytes, at, at + HEADER_BYTES - this.#headerBytes);
         at += taken;

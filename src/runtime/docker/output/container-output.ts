@@ -127,7 +127,7 @@ export class ContainerOutput {
     const { signal } = this.#closing;
     const poller = new LogPoller(files);
     let delayMs = INITIAL_BACKOFF_MS;
-    for (let failures = 0; !signal.aborted; ) {
+    for (let failures = 0; !signal.aborted;) {
       try {
         // Inspect before reading the log: the read is known to be complete only if the container had already exited.
         const found = await this.#inspect();

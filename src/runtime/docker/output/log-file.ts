@@ -64,7 +64,7 @@ export class LogFile {
   async append(data: Buffer): Promise<boolean> {
     let hasRotated = false;
     try {
-      for (let at = 0; at < data.length; ) {
+      for (let at = 0; at < data.length;) {
         const file = this.#file ?? (await this.#open());
         const length = this.#portion(data.subarray(at));
         if (length === 0 && (await this.#mayRotate())) {

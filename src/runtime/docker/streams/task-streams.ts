@@ -87,7 +87,7 @@ export class TaskStreams {
   }
 
   async #serve(first: ProgramStdioConnection): Promise<void> {
-    for (let connection: ProgramStdioConnection | undefined = first; connection !== undefined; ) {
+    for (let connection: ProgramStdioConnection | undefined = first; connection !== undefined;) {
       for await (const output of connection.read()) {
         if (this.#client !== undefined) await writeWithBackPressure(this.#client, output);
         else if (this.hasTerminal)

@@ -35,7 +35,7 @@ export async function readLegacyArchive(
 /** Returns the layer ids from the base layer up to `top`. */
 async function chainFrom(files: ArchiveFiles, top: string): Promise<readonly string[]> {
   const chain: string[] = [];
-  for (let id: unknown = top; typeof id === 'string' && id !== ''; ) {
+  for (let id: unknown = top; typeof id === 'string' && id !== '';) {
     if (chain.length >= MAX_LAYERS) throw new ImageFailure(`has more than ${MAX_LAYERS} layers`);
     chain.unshift(id);
     const layer = await readJson(files, `${id}/json`);

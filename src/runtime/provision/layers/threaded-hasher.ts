@@ -29,7 +29,7 @@ export class ThreadedHasher {
 
   /** Queues a copy of `bytes` for hashing, and waits if the worker's queue is full. Calls must not overlap. */
   async add(bytes: Buffer): Promise<void> {
-    for (let offset = 0; offset < bytes.length; ) {
+    for (let offset = 0; offset < bytes.length;) {
       const count = bytes.copy(this.#block, this.#length, offset);
       offset += count;
       this.#length += count;

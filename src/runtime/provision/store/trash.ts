@@ -58,7 +58,7 @@ export class Trash {
 
   async #deleteAll(): Promise<void> {
     try {
-      for (let left = await this.#list(); left.length > 0; ) {
+      for (let left = await this.#list(); left.length > 0;) {
         await this.#delete(left.slice(0, BATCH_SIZE));
         const still = await this.#list();
         if (left.slice(0, BATCH_SIZE).every((path) => still.includes(path))) return;

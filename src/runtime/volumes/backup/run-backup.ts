@@ -234,7 +234,7 @@ async function retryWhileLocked(
   perLockMs = LOCK_TIMEOUT_MS,
 ): Promise<void> {
   const firstSeenMs = new Map<string, number>();
-  for (let [waitedMs, unexplained] = [0, 0]; ; ) {
+  for (let [waitedMs, unexplained] = [0, 0]; ;) {
     try {
       await work();
       return;

@@ -137,7 +137,7 @@ function* packFile({ location, stats }: TreeFile, entry: NewTarEntry): Generator
 export function* readSegment(file: number, [offset, length]: Segment): Generator<Buffer> {
   for (let done = 0; done < length; done += CHUNK_BYTES) {
     const chunk = Buffer.allocUnsafe(Math.min(CHUNK_BYTES, length - done));
-    for (let filled = 0; filled < chunk.length; ) {
+    for (let filled = 0; filled < chunk.length;) {
       const count = readSync(file, chunk, filled, chunk.length - filled, offset + done + filled);
       if (count === 0) throw new Error('the file shrank during the export');
       filled += count;

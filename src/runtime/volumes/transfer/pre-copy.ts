@@ -80,7 +80,7 @@ function tryOpen(location: Buffer): number | undefined {
 function* copyChunks(source: number, target: string, size: number, buffer: Buffer): Generator<number> {
   const copy = openSync(target, 'wx');
   try {
-    for (let at = 0; at < size; ) {
+    for (let at = 0; at < size;) {
       const count = readSync(source, buffer, 0, Math.min(buffer.length, size - at), at);
       if (count === 0) return;
       writeFileSync(copy, buffer.subarray(0, count));

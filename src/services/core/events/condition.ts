@@ -2,14 +2,7 @@
 import type { Instance } from '../../records/instances.js';
 
 export type MarathonCondition =
-  | 'Scheduled'
-  | 'Provisioned'
-  | 'Staging'
-  | 'Starting'
-  | 'Running'
-  | 'Unreachable'
-  | 'UnreachableInactive'
-  | 'Killing';
+  'Scheduled' | 'Provisioned' | 'Staging' | 'Starting' | 'Running' | 'Unreachable' | 'UnreachableInactive' | 'Killing';
 
 export function marathonConditionOf({ phase, task }: Pick<Instance, 'phase' | 'task'>): MarathonCondition {
   switch (phase) {

@@ -197,7 +197,7 @@ export class RolePlan {
     const apps = [...sources.apps];
     const addApps = (priority: number) => {
       for (let app = apps[0]; app !== undefined && app.priority >= priority; app = apps[0]) {
-        for (let left = app.countWaiting(); left > 0 && add(app); ) left--;
+        for (let left = app.countWaiting(); left > 0 && add(app);) left--;
         apps.shift();
       }
     };

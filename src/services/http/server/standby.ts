@@ -131,7 +131,7 @@ async function forward(
   }
   let current: ClientRequest | undefined;
   exchange.onAbandoned(() => current?.destroy());
-  for (let holder: Address | undefined = first; holder !== undefined && !options.isScheduling(); ) {
+  for (let holder: Address | undefined = first; holder !== undefined && !options.isScheduling();) {
     current = requestTo(holder, exchange, options, body.length);
     if ((await send(exchange, current, { ...options, target: holder }, body)) === 'answered') return 'answered';
     await sleep(POLL_INTERVAL_MS);

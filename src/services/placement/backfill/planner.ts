@@ -430,7 +430,7 @@ class Attempt {
   /** Finds the first time that both the limits and the agents allow. */
   #search(work: Work, lanes: readonly Lane[], horizon: number): Place {
     const allowedFrom = (at: number) => this.#limits.earliest(work, work.durationMs, at, horizon);
-    for (let from = allowedFrom(this.input.now); from < Infinity; ) {
+    for (let from = allowedFrom(this.input.now); from < Infinity;) {
       const place = this.#searchAgents(work, lanes, from, horizon);
       if (place === NOWHERE) break;
       if (place.start > from) from = allowedFrom(place.start);
@@ -443,7 +443,7 @@ class Attempt {
   #searchAgents(work: Work, lanes: readonly Lane[], first: number, horizon: number): Place {
     const { now } = this.input;
     const { durationMs, nodes } = work;
-    for (let from = first, latest = horizon; from < Infinity; ) {
+    for (let from = first, latest = horizon; from < Infinity;) {
       const found: Lane[] = [];
       for (const lane of lanes) {
         if (from === first || lane.start < from) lane.start = lane.timeline.earliest(work, durationMs, from, latest);

@@ -66,7 +66,7 @@ export class RoleLimits {
   /** Returns the first start from `from` to `latest` that all limits allow, or infinity. */
   earliest(need: Need, durationMs: number, from: number, latest: number): number {
     const timelines = this.#timelinesFor(need.amounts);
-    for (let start = from; ; ) {
+    for (let start = from; ;) {
       const next = Math.max(start, ...timelines.map((one) => one.earliest(sumOf(need), durationMs, start, latest)));
       if (next === start || next === Infinity) return next;
       start = next;

@@ -231,7 +231,7 @@ export class Evacuation {
       this.agent = await fetchAgent(this.session, this.#id, signal);
       return this.agent.state === 'ACTIVE' || NOTHING_TO_MOVE.has(this.agent.state) || step(signal);
     };
-    for (const endAt = nowMs() + limitMs; ; ) {
+    for (const endAt = nowMs() + limitMs; ;) {
       const isDone = await withinTimeout(timeoutMs, 'the progress of the drain', attempt).catch((error) =>
         this.#tolerate(error),
       );

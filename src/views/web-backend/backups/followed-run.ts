@@ -62,7 +62,7 @@ export class FollowedRun {
   readFile(name: string, maxBytes: number): Promise<string> {
     return this.#withSandbox(async (client, sandbox, signal) => {
       const chunks: Uint8Array[] = [];
-      for (let offset = 0; ; ) {
+      for (let offset = 0; ;) {
         const { data, sizeBytes } = await client.readFile(`${sandbox}/${name}`, offset, undefined, signal);
         if (sizeBytes > maxBytes) throw new MesoError('OVERLOADED', `${name} is too large for the web UI`);
         chunks.push(data);

@@ -38,7 +38,7 @@ export async function shrink<Step extends EditingStep>(
     const candidate = [...shortest.slice(0, Math.max(1, end - 4)), ...shortest.slice(end)];
     if ((await play({ seed, steps: candidate })).failure === failure) shortest = candidate;
   }
-  for (let before: typeof steps = []; before !== shortest; ) {
+  for (let before: typeof steps = []; before !== shortest;) {
     before = shortest;
     for (let at = shortest.length - 1; at >= 0; at--)
       for (const simpler of simplificationsOf(shortest[at] as Step)) {

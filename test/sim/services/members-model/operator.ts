@@ -64,7 +64,7 @@ export class Operator {
     const { cluster } = this;
     const endMs = cluster.elapsedMs + limitMs;
     cluster.settle();
-    for (let ms = TICK_MS; !isDone(); ) {
+    for (let ms = TICK_MS; !isDone();) {
       if (cluster.elapsedMs >= endMs) return false;
       const hasChanged = cluster.tick(Math.min(ms, endMs - cluster.elapsedMs));
       for (const drain of this.drains) await drain.proceed();

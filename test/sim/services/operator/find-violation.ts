@@ -52,7 +52,7 @@ export async function checkSeed(model: Model, seed: number, product?: Product): 
   let error = await model.play(scenario, product);
   if (error === undefined) return;
   const kind = kindOf(error);
-  for (let isSmaller = true; isSmaller; ) {
+  for (let isSmaller = true; isSmaller;) {
     isSmaller = false;
     for (const simplify of simplificationsOf(model, scenario)) {
       const candidate = simplify(scenario);

@@ -158,7 +158,7 @@ export class LargeCluster {
 
   advance(ms: number): void {
     const { harness, world } = this;
-    for (const endMs = harness.nowMs + ms; harness.nowMs < endMs; ) {
+    for (const endMs = harness.nowMs + ms; harness.nowMs < endMs;) {
       world.advance(TICK_MS);
       harness.advance(TICK_MS);
       this.onTick();

@@ -27,7 +27,7 @@ export async function checkSeed(seed: number, shrinkMs = SHRINK_CPU_MS): Promise
   if (!error) return session.counts;
   const [kind, endMs] = [kindOf(error), cpuTimeMs() + shrinkMs];
   scenario = { ...scenario, steps: scenario.steps.filter(({ at }) => at <= session.lab.now) };
-  for (let before: Scenario | undefined; before !== scenario; ) {
+  for (let before: Scenario | undefined; before !== scenario;) {
     before = scenario;
     for (const candidate of simplify(() => scenario)) {
       if (cpuTimeMs() >= endMs) break;

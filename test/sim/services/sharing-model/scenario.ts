@@ -108,7 +108,7 @@ export function scenarioOf(seed: number): Scenario {
 
 function servicesOf(random: Random, unit: number, cpus: number): readonly Service[] {
   const services: Service[] = [];
-  for (let left = Math.max(unit, cpus); left >= unit; ) {
+  for (let left = Math.max(unit, cpus); left >= unit;) {
     const size = unit * Math.min(Math.floor(left / unit), pick(random, [1, 2, 2, 3]));
     const instances = Math.min(Math.floor(left / size), pick(random, [1, 2, 3]));
     services.push({ name: `s${services.length}`, cpus: size, instances });

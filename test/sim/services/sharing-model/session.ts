@@ -318,7 +318,7 @@ class Session {
   /** Lets up to `seconds` pass, and returns whether `isDone` became true. */
   #until(seconds: number, isDone = () => false): boolean {
     const lab = this.#lab;
-    for (const end = lab.now + seconds; !isDone(); ) {
+    for (const end = lab.now + seconds; !isDone();) {
       if (lab.now >= end) return false;
       lab.advanceTo(Math.min(end, lab.now + 1));
       if (this.#isSharing) this.#sampleUse();

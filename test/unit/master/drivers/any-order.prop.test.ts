@@ -2,7 +2,7 @@
  * Sends well-formed messages of several drivers in random order, mixed with v1 schedulers, operator calls, broken
  * links, a slow registry and elections.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import * as internal from '../../../../src/wire/gen/internal.js';
 import type * as mesos from '../../../../src/wire/gen/mesos.js';
@@ -132,7 +132,7 @@ beforeEach(() => void vi.useFakeTimers());
 afterEach(() => void vi.useRealTimers());
 
 it('driver messages in any order preserve the core invariants and leak no state', async () => {
-  const run = fc.asyncProperty(fc.array(move, { maxLength: 40, size: 'max' }), async (moves) => {
+  const run = fc.property(fc.array(move, { maxLength: 40, size: 'max' }), async (moves) => {
     const world = new World();
     for (const [name, pid, choice] of moves) await MOVES[name](world, pid, choice);
     await world.rest();

@@ -1,5 +1,5 @@
 /** fast-check generators for all messages between members. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { BootstrapMessage, PeerAnnouncement } from '../../../../src/raft/core/bootstrap/protocol.js';
 import type { Configuration } from '../../../../src/raft/core/configuration.js';
 import type { Entry, EntryBody, Message } from '../../../../src/raft/core/protocol.js';

@@ -1,5 +1,5 @@
 // Peer messages round-trip through both decoders, and malformed input is at worst rejected.
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { isRejection } from '../../../../src/base/rejection.js';
 import { decodeAppend } from '../../../../src/raft/transport/append-codec.js';
@@ -23,8 +23,8 @@ function payload(record: Buffer): Buffer {
 }
 
 describe('peer codec round trips', () => {
-  test('Raft messages round-trip', () => {
-    fc.assert(
+  test('Raft messages round-trip', async () => {
+    await fc.assert(
       fc.property(messages, (message) => {
         const frame = decodePeerRecord(payload(encodeMessage(message)), ENDS);
         expect(frame).toEqual({ kind: 'message', message });
@@ -33,8 +33,8 @@ describe('peer codec round trips', () => {
     );
   });
 
-  test('the hand-written append codec agrees with the generic protobuf codec', () => {
-    fc.assert(
+  test('the hand-written append codec agrees with the generic protobuf codec', async () => {
+    await fc.assert(
       fc.property(
         messages.filter(({ kind }) => kind === 'append'),
         (message) => {
@@ -58,8 +58,8 @@ describe('peer codec round trips', () => {
     expect(decodeAppend(payload(encodeMessage(message)))?.entries).toEqual(entries);
   });
 
-  test('bootstrap messages, announcements and Hellos round-trip', () => {
-    fc.assert(
+  test('bootstrap messages, announcements and Hellos round-trip', async () => {
+    await fc.assert(
       fc.property(bootstrapMessages, announcements, fc.uint8Array(), (message, announcement, credential) => {
         expect(decodePeerRecord(payload(encodeBootstrap(message)), ENDS)).toEqual({ kind: 'bootstrap', message });
         const again = decodePeerRecord(payload(encodeAnnouncement(announcement)), ENDS);
@@ -78,8 +78,8 @@ describe('peer codec round trips', () => {
 });
 
 describe('hostile bytes', () => {
-  test('decoding random bytes never throws', () => {
-    fc.assert(
+  test('decoding random bytes never throws', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 200 }), fc.boolean(), (bytes, isOpen) => {
         decodePeerRecord(Buffer.from(bytes), isOpen ? ENDS : undefined);
       }),
@@ -87,9 +87,9 @@ describe('hostile bytes', () => {
     );
   });
 
-  test('mutated messages are rejected or still valid', () => {
+  test('mutated messages are rejected or still valid', async () => {
     const places = fc.array(fc.tuple(fc.nat(), fc.nat(255)), { minLength: 1, maxLength: 4 });
-    fc.assert(
+    await fc.assert(
       fc.property(messages, places, fc.nat(40), (message, changes, cut) => {
         const bytes = Buffer.from(payload(encodeMessage(message)));
         for (const [at, value] of changes) bytes[at % bytes.length] = value;

@@ -1,5 +1,5 @@
 // What GET returns can be PUT, and changes nothing. The definitions are built from the rows of the reference page, so they cover every key.
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { readAppOrPod } from '../../../../src/services/formats/marathon/read-pod.js';
 import { serializeApp } from '../../../../src/services/formats/marathon/write-app.js';
@@ -45,8 +45,8 @@ describe.each([
     for (const row of variants) expectRoundTrip(definitionOf(row));
   });
 
-  it('with any combination of keys', () => {
-    fc.assert(
+  it('with any combination of keys', async () => {
+    await fc.assert(
       fc.property(fc.array(fc.constantFrom(...variants), { minLength: 2 }), (chosen) =>
         expectRoundTrip(chosen.reduce(addKey, {})),
       ),

@@ -1,5 +1,5 @@
 import { type Answer, DNSSEC_OK, encode, type OptAnswer, RECURSION_DESIRED } from 'dns-packet';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { answerQuery } from '../../../../src/services/dns/answer.js';
 import { answerTexts, queryOf, queryZone, replyTo, zoneOf } from './fixture.js';
@@ -131,10 +131,10 @@ test('ignores responses and packets shorter than a header', () => {
   expect(answerQuery(zone, queryOf(NAME).subarray(0, 11), 'udp')).toBeUndefined();
 });
 
-test('a randomly corrupted query gets a well-formed reply', () => {
+test('a randomly corrupted query gets a well-formed reply', async () => {
   const whole = queryOf(SERVICE, 'SRV', { additionals: [edns()] });
   const place = fc.integer({ min: 3, max: whole.length - 1 });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.tuple(place, fc.nat(255))), fc.uint8Array(), (damages, more) => {
       const query = Buffer.concat([whole, more]);
       for (const [at, byte] of damages) query[at] = byte;

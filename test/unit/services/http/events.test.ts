@@ -79,7 +79,7 @@ it('disconnects a subscriber that stops reading and keeps the others', async () 
   stopped.response.pause();
   const message = 'x'.repeat(32 * 1024);
   const all = 1_025;
-  for (let sent = 0; sent < all; ) {
+  for (let sent = 0; sent < all;) {
     for (let turn = 0; turn < 25 && sent < all; turn++, sent++) port.services.publish('big', { message });
     await until('the reader has them', () => reading.names().length === sent);
   }

@@ -389,7 +389,7 @@ describe('reads', () => {
     const names = new Set<string>();
     let after = '';
     const readUntil = async (isLast: (event: { kind: string; deleted: boolean }) => boolean) => {
-      for (let isDone = false; !isDone; ) {
+      for (let isDone = false; !isDone;) {
         const { cursor, events } = (await as('ann').ask('GET', `events?project=shop&wait=1m${after}`)).json;
         for (const { name } of events) names.add(name);
         [after, isDone] = [`&after=${cursor}`, events.some(isLast)];

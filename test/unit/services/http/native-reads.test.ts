@@ -74,7 +74,7 @@ it.each([1, 2, 3, 10, 11])('pages the visible apps by name, %i at a time', async
   ]);
   await change('PUT', '/v2/apps', apps, 'ops');
   const pages: string[][] = [];
-  for (let after: string | undefined = ''; after !== undefined; ) {
+  for (let after: string | undefined = ''; after !== undefined;) {
     const { items, next } = (await get(`apps?limit=${limit}&after=${after}`)).json;
     pages.push(items.map(({ name }: { name: string }) => name));
     after = next;

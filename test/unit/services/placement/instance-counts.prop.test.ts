@@ -1,5 +1,5 @@
 /** The counts that an app's index keeps give the same decisions as an exhaustive search over its instances. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { InstanceIndex } from '../../../../src/services/core/state/instance-index.js';
 import { CountedConstraints } from '../../../../src/services/placement/counted-constraints.js';
@@ -23,8 +23,8 @@ const change = fc.record({
   place: fc.record({ values: fc.constantFrom(...AGENTS) }),
 });
 
-it('keeps constraint counts equal to a recount', () => {
-  fc.assert(
+it('keeps constraint counts equal to a recount', async () => {
+  await fc.assert(
     fc.property(fc.array(change, { minLength: 30, maxLength: 60 }), (changes) => {
       const [index, instances] = [new InstanceIndex(), new Map<string, (typeof changes)[number] | undefined>()];
       for (const one of changes) {

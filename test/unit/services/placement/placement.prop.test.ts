@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { seededRandom } from '../../../../src/base/random.js';
 import { CountedConstraints } from '../../../../src/services/placement/counted-constraints.js';
@@ -78,8 +78,8 @@ function afterwards(demands: readonly PlacementDemand[], { placed }: PlacementRe
 }
 
 describe('placement', () => {
-  it('respects constraints and capacity, and picks the same offers for any random seed', () => {
-    fc.assert(
+  it('respects constraints and capacity, and picks the same offers for any random seed', async () => {
+    await fc.assert(
       fc.property(cluster, (given) => {
         const demands = demandsOf(given);
         const input = passInput(demands, offersOf(given));
@@ -98,8 +98,8 @@ describe('placement', () => {
     );
   });
 
-  it('respects constraints when offers arrive one by one, and declines only offers that fit nothing', () => {
-    fc.assert(
+  it('respects constraints when offers arrive one by one, and declines only offers that fit nothing', async () => {
+    await fc.assert(
       fc.property(cluster, (given) => {
         const offers = offersOf(given);
         const agents = schedulerAgentsOf(offers);
@@ -118,9 +118,9 @@ describe('placement', () => {
     );
   });
 
-  it('keeps incremental constraint counters equal to a full recount', () => {
+  it('keeps incremental constraint counters equal to a full recount', async () => {
     const values = fc.record({ hostname: fc.constantFrom('a', 'b', 'c'), rack: fc.constantFrom('r1', 'r2') });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(constraint, { maxLength: 3 }), fc.array(values, { maxLength: 12 }), (constraints, added) => {
         const agents = ['a', 'b', 'c'].flatMap((hostname) => ['r1', 'r2'].map((rack) => ({ hostname, rack })));
         const crowd = { total: 12, candidates: () => agents };

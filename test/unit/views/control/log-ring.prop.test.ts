@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { LogRing, MAX_LINES } from '../../../../src/views/control/log-ring.js';
 
@@ -14,11 +14,11 @@ function pushAll(ring: LogRing, bytes: Buffer, cuts: readonly number[]): void {
 }
 
 describe('LogRing', () => {
-  it('returns the same lines for any chunking, including an unterminated last line', () => {
+  it('returns the same lines for any chunking, including an unterminated last line', async () => {
     const text = fc.array(fc.oneof(fc.stringMatching(/^[ -~]{0,30}$/), fc.constantFrom('äöü', '日本', '')), {
       maxLength: 40,
     });
-    fc.assert(
+    await fc.assert(
       fc.property(text, fc.array(fc.nat(2000), { maxLength: 20 }), (lines, cuts) => {
         const ring = new LogRing();
         pushAll(ring, Buffer.from(lines.join('\n')), cuts);

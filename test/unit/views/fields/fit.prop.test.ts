@@ -1,6 +1,6 @@
 /** Tables fit their terminal: nothing is wider than it, ids and numbers stay whole, the least important column goes first. */
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { Column } from '../../../../src/views/fields/field.js';
 import { COLUMN_GAP, type FittedColumn, fitColumns } from '../../../../src/views/fields/fit-columns.js';
@@ -45,8 +45,8 @@ function lineWidth(fitted: readonly FittedColumn<Row>[]): number {
 }
 
 describe('fitColumns', () => {
-  it('never exceeds the available width and drops the least important columns first', () => {
-    fc.assert(
+  it('never exceeds the available width and drops the least important columns first', async () => {
+    await fc.assert(
       fc.property(
         columns,
         fc.array(fc.integer({ min: 0, max: 60 }), { minLength: 12, maxLength: 12 }),

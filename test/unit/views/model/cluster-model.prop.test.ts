@@ -2,7 +2,7 @@
  * Compares the incremental model with a reference that is recomputed after each event: rows, totals and the full order
  * of every view.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { buildRowSearchText } from '../../../../src/views/fields/field.js';
 import {
@@ -500,8 +500,8 @@ function countBy(kinds: readonly string[]): ReadonlyMap<string, number> {
 }
 
 describe('ClusterModel', () => {
-  it('matches a naive recomputation after any sequence of events', () => {
-    fc.assert(
+  it('matches a naive recomputation after any sequence of events', async () => {
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 60 }), (steps) => {
         const harness = new ModelHarness();
         for (const one of steps) {
@@ -515,8 +515,8 @@ describe('ClusterModel', () => {
     );
   });
 
-  it('changes the version of a view only when its rows or their order change', () => {
-    fc.assert(
+  it('changes the version of a view only when its rows or their order change', async () => {
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 60 }), (steps) => {
         const harness = new ModelHarness();
         for (const one of steps) {

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
   compareNumbers,
@@ -32,8 +32,8 @@ function entryOf(sort: number | string, id: number): OrderedEntry<number> {
 
 describe('OrderedList', () => {
   for (const [name, { compare, sortOf }] of Object.entries(ORDERS))
-    it(`matches a sorted array after random insertions and removals: ${name}`, () => {
-      fc.assert(
+    it(`matches a sorted array after random insertions and removals: ${name}`, async () => {
+      await fc.assert(
         fc.property(fc.nat(3000), fc.array(command, { maxLength: 80 }), (loaded, commands) => {
           let next = 0;
           const all = Array.from({ length: loaded }, () => entryOf(sortOf((next * 31) % 997), next++));

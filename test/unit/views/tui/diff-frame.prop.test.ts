@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { diffFrame } from '../../../../src/views/tui/diff-frame.js';
 import { Emulator } from '../../../harness/emulator.js';
@@ -36,7 +36,7 @@ async function freshPaint(lines: readonly string[], columns: number, rows: numbe
 describe('diffFrame', () => {
   it('transforms any frame into any other, including across resizes', async () => {
     await fc.assert(
-      fc.asyncProperty(fc.array(step, { minLength: 1, maxLength: 12 }), async (steps) => {
+      fc.property(fc.array(step, { minLength: 1, maxLength: 12 }), async (steps) => {
         let [columns, rows] = [20, 10];
         const emulator = new Emulator(columns, rows);
         let previous: readonly string[] | undefined;

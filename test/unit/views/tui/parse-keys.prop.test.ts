@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { flushKeys, MAX_PASTE_BYTES, NO_PENDING_KEYS, parseKeys } from '../../../../src/views/tui/parse-keys.js';
 import type { Key } from '../../../../src/views/tui/ui.js';
@@ -67,8 +67,8 @@ describe('parseKeys', () => {
     expect(parseKeys(NO_PENDING_KEYS, Buffer.from(text)).keys).toEqual(keys);
   });
 
-  it('parses the same keys for any chunking of the bytes', () => {
-    fc.assert(
+  it('parses the same keys for any chunking of the bytes', async () => {
+    await fc.assert(
       fc.property(fc.array(fc.constantFrom(...samples)), fc.array(fc.nat(500), { maxLength: 40 }), (parts, cuts) => {
         const bytes = Buffer.from(parts.map(([text]) => text).join(''));
         expect(parseInChunks(bytes, cuts)).toEqual(parts.flatMap(([, keys]) => keys));
@@ -77,8 +77,8 @@ describe('parseKeys', () => {
     );
   });
 
-  it('parses arbitrary bytes independently of chunking, with a small pending buffer', () => {
-    fc.assert(
+  it('parses arbitrary bytes independently of chunking, with a small pending buffer', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 300 }), fc.array(fc.nat(300), { maxLength: 30 }), (bytes, cuts) => {
         const whole = parseKeys(NO_PENDING_KEYS, bytes);
         let pending = NO_PENDING_KEYS;

@@ -1,5 +1,5 @@
 /** Grouped and ungrouped task rows have the same totals in every window. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import type { TaskRow } from '../../../../src/views/fields/rows.js';
 import { GroupedTaskView, taskIdPattern } from '../../../../src/views/web-backend/grouped-task-view.js';
@@ -37,8 +37,8 @@ function viewOf(rows: readonly TaskRow[]) {
 }
 
 describe('task row groups', () => {
-  test('cover every task once and sum the resources of live tasks only', () => {
-    fc.assert(
+  test('cover every task once and sum the resources of live tasks only', async () => {
+    await fc.assert(
       fc.property(cluster, (rows) => {
         const folds = new GroupedTaskView(viewOf(rows));
         const lines = folds.window(0, rows.length);
@@ -55,8 +55,8 @@ describe('task row groups', () => {
     );
   });
 
-  test('list their tasks when expanded, and any window is a slice of the full list', () => {
-    fc.assert(
+  test('list their tasks when expanded, and any window is a slice of the full list', async () => {
+    await fc.assert(
       fc.property(cluster, fc.nat(40), fc.nat(40), (rows, from, count) => {
         const closed = new GroupedTaskView(viewOf(rows));
         const keys = closed

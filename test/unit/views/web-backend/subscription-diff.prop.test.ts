@@ -1,5 +1,5 @@
 /** After any sequence of patches, a browser client has the same value as the master. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { applySubscriptionPatch } from '../../../../src/views/web/live/apply-patch.js';
 import { decodeTextChunk } from '../../../../src/views/web-backend/file-text.js';
@@ -13,8 +13,8 @@ const items = Array.from({ length: 12 }, (_, key) => ({ key }));
 const rows = fc.oneof(fc.array(fc.constantFrom(...items), { maxLength: 15 }), fc.array(fc.constantFrom('a', 'b', 'c')));
 const part = fc.record({ rows, size: fc.nat(2), order: fc.record({ column: fc.constantFrom('a', 'b') }) });
 
-test('patches sent as JSON reproduce the subscription value', () => {
-  fc.assert(
+test('patches sent as JSON reproduce the subscription value', async () => {
+  await fc.assert(
     fc.property(fc.array(part, { minLength: 1 }), (states) => {
       let told: SubscriptionValue | undefined;
       let shown: SubscriptionValue | undefined;
@@ -28,8 +28,8 @@ test('patches sent as JSON reproduce the subscription value', () => {
   );
 });
 
-test('an equal value yields no patch, and unchanged rows survive a patch', () => {
-  fc.assert(
+test('an equal value yields no patch, and unchanged rows survive a patch', async () => {
+  await fc.assert(
     fc.property(part, part, (before, after) => {
       expect(
         diffSubscriptionValue(before, { ...before, rows: [...before.rows], order: { ...before.order } }),
@@ -50,8 +50,8 @@ test('reuseEqualItems keeps the identity of equal items', () => {
   expect(after).toEqual([{ text: 'b' }, { text: 'c' }]);
 });
 
-test('UTF-8 text is decoded correctly from chunks of any size', () => {
-  fc.assert(
+test('UTF-8 text is decoded correctly from chunks of any size', async () => {
+  await fc.assert(
     fc.property(fc.string({ unit: 'binary' }), fc.integer({ min: 4, max: 9 }), (text, size) => {
       const bytes = Buffer.from(text);
       fc.pre(!bytes.includes(0));

@@ -33,8 +33,7 @@ import { OperationUpdates } from './operation-updates.js';
 import { findVolumeUsers } from './volume-users.js';
 
 type Waiting =
-  | { readonly kind: 'operation'; readonly operation: OperationRecord }
-  | { readonly kind: 'launch'; begin(): void };
+  { readonly kind: 'operation'; readonly operation: OperationRecord } | { readonly kind: 'launch'; begin(): void };
 
 /** An operation whose volume directories are being created or removed. */
 interface Changing {

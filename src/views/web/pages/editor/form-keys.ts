@@ -25,17 +25,7 @@ export interface Volume {
 }
 
 export type TextFieldName =
-  | 'name'
-  | 'image'
-  | 'command'
-  | 'port'
-  | 'url'
-  | 'instances'
-  | 'cpus'
-  | 'mem'
-  | 'gpus'
-  | 'arraySize'
-  | 'schedule';
+  'name' | 'image' | 'command' | 'port' | 'url' | 'instances' | 'cpus' | 'mem' | 'gpus' | 'arraySize' | 'schedule';
 
 export interface FormValues extends Readonly<Record<TextFieldName, string>> {
   readonly variables: readonly Variable[];

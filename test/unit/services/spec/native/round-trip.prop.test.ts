@@ -1,7 +1,7 @@
 // Every stored definition can be printed as a native document. Applying that document changes nothing.
 
 import { readFileSync } from 'node:fs';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { isJsonObject } from '../../../../../src/base/json-object.js';
 import { readAppOrPod } from '../../../../../src/services/formats/marathon/read-pod.js';
@@ -84,7 +84,7 @@ describe.each([
     for (const row of variants) check([row]);
   });
 
-  it('with any combination of keys', () => {
-    fc.assert(fc.property(fc.array(fc.constantFrom(...variants), { minLength: 2 }), check));
+  it('with any combination of keys', async () => {
+    await fc.assert(fc.property(fc.array(fc.constantFrom(...variants), { minLength: 2 }), check));
   });
 });
