@@ -401,10 +401,10 @@ describe('injected bugs that appear only with many clients', () => {
 });
 
 describe('a counterexample', () => {
-  it('is printed as a golden script that fails with the bug and passes without it', () => {
+  it('is printed as a golden script that fails with the bug and passes without it', async () => {
     const [, , family, mistake] = INVARIANT_MUTATIONS[0] ?? [];
     if (family === undefined || mistake === undefined) throw new Error('there is a first mistake');
-    const told = await find(family, mistake, { compares: 'offers', shrinks: true }) ?? '';
+    const told = (await find(family, mistake, { compares: 'offers', shrinks: true })) ?? '';
     const script = told.slice(told.indexOf(SCRIPT_FOLLOWS) + SCRIPT_FOLLOWS.length).trimStart();
     const commands = script.split('\n').filter((line) => /^[a-z-]+ /.test(line) && !line.includes('->'));
     expect(commands.length, script).toBeLessThan(12);
