@@ -55,3 +55,14 @@ export function cpuBudget(budgetMs: () => number, clockMs = cpuTimeMs): fc.Plugi
     };
   };
 }
+
+/** Runs a property, and returns its result instead of rejecting if it fails. */
+export async function checkProperty<Values>(
+  property: fc.Property<Values>,
+  parameters: fc.Parameters<Values>,
+): Promise<fc.RunDetails<Values>> {
+  const { promise, resolve } = Promise.withResolvers<fc.RunDetails<Values>>();
+  const plugins = [...(parameters.plugins ?? []), () => ({ onAllRunsComplete: resolve })];
+  // The result precedes the rejection, unless the run itself is broken.
+  return Promise.race([promise, fc.assert(property, { ...parameters, plugins }).then(() => promise)]);
+}

@@ -17,7 +17,7 @@ import type {
 import { createAllocator } from '../../src/offers/allocator/hierarchical-allocator.js';
 import { Interpreter } from '../golden/allocator/interpreter.js';
 import { commandsOf, formatScript, type Step } from '../golden/allocator/script-text.js';
-import { withoutBudget } from '../harness/random-budget.js';
+import { checkProperty, withoutBudget } from '../harness/random-budget.js';
 import { type Kind, linesOf, type Move } from './events.js';
 import {
   checkAccounting,
@@ -106,7 +106,7 @@ export async function findViolation({
     play(moves, terms(budget, ownSeed));
   });
   const parameters = { numRuns: runs, endOnFailure: !shrinks, plugins: hasBudget === true ? [] : [withoutBudget] };
-  const result = await fc.check(property, seed === undefined ? parameters : { ...parameters, seed });
+  const result = await checkProperty(property, seed === undefined ? parameters : { ...parameters, seed });
   if (!result.failed) return undefined;
   const told = result.errorInstance instanceof Error ? result.errorInstance.message : String(result.errorInstance);
   return `sequence ${result.numRuns} of ${runs} (seed ${result.seed}, path ${result.counterexamplePath}):\n${told}`;

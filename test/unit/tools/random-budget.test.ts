@@ -1,7 +1,7 @@
 /** The CPU time budget of properties. */
 import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { cpuBudget, withoutBudget } from '../../harness/random-budget.js';
+import { checkProperty, cpuBudget, withoutBudget } from '../../harness/random-budget.js';
 
 /** Each case costs 1 ms on a fake clock. */
 function check(budgetMs: number, holds: (value: number) => boolean, plugins: fc.Plugin<unknown>[] = []) {
@@ -10,7 +10,7 @@ function check(budgetMs: number, holds: (value: number) => boolean, plugins: fc.
     nowMs += 1;
     return holds(value);
   });
-  return fc.check(property, {
+  return checkProperty(property, {
     seed: 1,
     numRuns: 50,
     plugins: [

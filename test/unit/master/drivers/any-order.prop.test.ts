@@ -149,8 +149,5 @@ it('driver messages in any order preserve the core invariants and leak no state'
     expect([...harness.core.view.frameworks.keys()]).toEqual([]);
     expect([...harness.requests].filter((id) => !harness.answers.has(id))).toEqual([]);
   });
-  await fc.assert(
-    run.beforeEach(() => void vi.clearAllTimers()),
-    { numRuns: 60 },
-  );
+  await fc.assert(run, { numRuns: 60, plugins: [fc.beforeEach(() => void vi.clearAllTimers())] });
 });
