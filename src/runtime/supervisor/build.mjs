@@ -11,7 +11,8 @@ const outputDir = resolve(process.argv[2] ?? join(sourceDir, '../../../dist/supe
 const output = join(outputDir, 'mesoctl-supervisor');
 const systemCalls = join(outputDir, 'system-calls.json');
 const FLAGS = [
-  '-std=gnu17',
+  // C23 by the name that GCC 12 knows. Releases are compiled with Debian 12's GCC, so use only what that supports.
+  '-std=gnu2x',
   '-O2',
   '-Wall',
   '-Wextra',

@@ -18,9 +18,8 @@
 /* Nice value that gives tasks priority. */
 #define PRIORITY 10
 
-static int add_size(void *sum, int dir, const char *name, const struct stat *node) {
+static int add_size(void *sum, [[maybe_unused]] int dir, [[maybe_unused]] const char *name, const struct stat *node) {
   uint64_t bytes = (uint64_t)node->st_blocks * BLOCK_BYTES;
-  (void)dir, (void)name;
   *(uint64_t *)sum += S_ISDIR(node->st_mode) || node->st_nlink < 2 ? bytes : bytes / node->st_nlink;
   return 0;
 }

@@ -100,8 +100,7 @@ int serve_listeners(void) {
   return 0;
 }
 
-static void note_cgroup(void *has_cgroup, uint16_t port, uint64_t cgroup) {
-  (void)port;
+static void note_cgroup(void *has_cgroup, [[maybe_unused]] uint16_t port, uint64_t cgroup) {
   if (cgroup != 0) *(bool *)has_cgroup = true;
 }
 
