@@ -5,6 +5,7 @@ import (
 	"context"
 	"flag"
 	"fmt"
+	"net/http"
 	"os"
 	"regexp"
 	"strconv"
@@ -36,9 +37,9 @@ func main() {
 	if flag.NArg() != 3 || !strings.HasPrefix(flag.Arg(0), "http") || err != nil || count < 0 {
 		fail("usage: run-tasks URL[,URL...] COUNT COMMAND")
 	}
-	masters, failover := strings.Split(flag.Arg(0), ","), 60.0
+	masters := strings.Split(flag.Arg(0), ",")
 	f := framework{waiting: count, command: flag.Arg(2), running: map[string]string{}, tries: 10}
-	f.info = mesos.FrameworkInfo{Name: "run-tasks", User: os.Getenv("USER"), FailoverTimeout: &failover}
+	f.info = mesos.FrameworkInfo{Name: "run-tasks", User: os.Getenv("USER"), FailoverTimeout: new(60.0)}
 	for turn := 0; ; turn++ {
 		url := strings.TrimSuffix(masters[turn%len(masters)], "/") + "/api/v1/scheduler"
 		if err = f.follow(url); err == nil {
@@ -51,9 +52,7 @@ func main() {
 		time.Sleep(time.Second)
 	}
 	fmt.Printf("%d of %d tasks finished\n", f.finished, count)
-	if f.finished < count {
-		os.Exit(1)
-	}
+	os.Exit(min(count-f.finished, 1))
 }
 
 func fail(message string) {
@@ -66,11 +65,15 @@ func (f *framework) follow(url string) error {
 	const silence = 75 * time.Second // Five heartbeats.
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
-	client := httpcli.New(httpcli.Endpoint(url), httpcli.Do(httpcli.With(httpcli.Timeout(silence))))
+	client, do := httpcli.New(httpcli.Endpoint(url)), httpcli.With(httpcli.Timeout(silence))
+	client.With(httpcli.Do(func(request *http.Request) (*http.Response, error) {
+		client.With(httpcli.Endpoint(request.URL.String())) // The library itself redirects only SUBSCRIBE.
+		return do(request)
+	}))
 	if token := os.Getenv("FRAMEWORK_TOKEN"); token != "" {
 		client.With(httpcli.DefaultHeader("Authorization", "Bearer "+token))
 	}
-	caller := httpsched.NewCaller(client)
+	caller := httpsched.NewCaller(client, httpsched.EndpointCandidates(func() string { return "" })) // main retries.
 	stream, err := caller.Call(ctx, calls.Subscribe(&f.info))
 	if refusal, ok := err.(*apierrors.Error); ok && !refusal.Temporary() {
 		fail("refused: " + refusal.Error())
@@ -116,10 +119,9 @@ func (f *framework) onOffer(offer mesos.Offer) *scheduler.Call {
 	for free := mesos.Resources(offer.Resources); f.waiting > 0 && resources.ContainsAll(free, needs); f.waiting-- {
 		free.Subtract(needs...)
 		f.launched++
-		name := fmt.Sprint("task-", f.launched)
-		f.running[name] = offer.AgentID.Value
-		id, command := mesos.TaskID{Value: name}, &mesos.CommandInfo{Value: &f.command}
-		task := mesos.TaskInfo{Name: name, TaskID: id, AgentID: offer.AgentID, Command: command, Resources: needs}
+		id, command := mesos.TaskID{Value: fmt.Sprint("task-", f.launched)}, &mesos.CommandInfo{Value: &f.command}
+		f.running[id.Value] = offer.AgentID.Value
+		task := mesos.TaskInfo{Name: id.Value, TaskID: id, AgentID: offer.AgentID, Command: command, Resources: needs}
 		tasks = append(tasks, task)
 	}
 	if len(tasks) == 0 {

@@ -18,7 +18,6 @@ export interface Language {
 }
 
 export const BUILD_DEADLINE_MS = 600_000;
-const GO_PATH = '/usr/share/gocode';
 
 const tool = execa({ timeout: BUILD_DEADLINE_MS });
 const example = (path: string) => join(projectRoot, 'examples', path);
@@ -29,11 +28,11 @@ export const LANGUAGES: readonly Language[] = [
     source: example('go/main.go'),
     async build(folder) {
       const command = join(folder, 'run-tasks');
-      const go = tool({ env: { GO111MODULE: 'off', GOPATH: GO_PATH, GOFLAGS: '', CGO_ENABLED: '0' } });
+      const go = tool({ cwd: example('go'), env: { CGO_ENABLED: '0' } });
       const { stdout: unformatted } = await go`gofmt -d ${this.source}`;
       if (unformatted !== '') throw new Error(unformatted);
-      await go`go build -o ${command} ${this.source}`;
-      await go`go vet ${this.source}`;
+      await go`go build -o ${command} .`;
+      await go`go vet .`;
       return { command, args: [] };
     },
   },
