@@ -28,7 +28,7 @@ import (
 	"github.com/mesos/mesos-go/api/v1/lib/scheduler/events"
 )
 
-func say(format string, arguments ...interface{}) {
+func say(format string, arguments ...any) {
 	fmt.Printf("%d %s\n", time.Now().UnixNano()/int64(time.Millisecond), fmt.Sprintf(format, arguments...))
 }
 

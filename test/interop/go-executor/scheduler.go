@@ -114,7 +114,7 @@ func (f *framework) call(ctx context.Context, call *scheduler.Call) error {
 }
 
 // fail aborts the run. If a handler only returned an error, the library would resubscribe.
-func (f *framework) fail(format string, arguments ...interface{}) error {
+func (f *framework) fail(format string, arguments ...any) error {
 	f.failure = fmt.Errorf(format, arguments...)
 	f.cancel()
 	return f.failure

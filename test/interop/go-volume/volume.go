@@ -109,7 +109,7 @@ func run(address, codec string) error {
 	return fmt.Errorf("ended in stage %d: %v, %v", f.stage, err, ctx.Err())
 }
 
-func (f *framework) fail(format string, arguments ...interface{}) error {
+func (f *framework) fail(format string, arguments ...any) error {
 	f.failure = fmt.Errorf(format, arguments...)
 	f.cancel()
 	return f.failure
