@@ -22,7 +22,9 @@ int main() try {
     std::erase_if(children, [](const auto& entry) { return entry.first.is_terminal(); });
     if (const auto* launch = std::get_if<mesoctl::Launch>(&event)) {
       // The shell prints its pid first, because popen does not return it.
+      // NOLINTNEXTLINE(bugprone-command-processor): a task is a shell command.
       FILE* child = popen(("echo $$\n" + launch->task.data()).c_str(), "re");
+      // NOLINTNEXTLINE(bugprone-unchecked-string-to-number-conversion): a process ID cannot overflow.
       if (child != nullptr && fscanf(child, "%d%*c", &children[launch->task]) == 1) {
         std::thread(report, launch->task, child).detach();
       } else {

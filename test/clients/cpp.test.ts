@@ -3,7 +3,7 @@
  */
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { execa } from 'execa';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { projectRoot } from '../harness/process.mjs';
@@ -48,7 +48,7 @@ test('the public headers include only each other and the standard library', () =
 });
 
 test('clang-format changes nothing', async () => {
-  await execa`clang-format --dry-run --Werror --style=file:${LIBRARY}/.clang-format ${HAND_WRITTEN}`;
+  await execa`clang-format-22 --dry-run --Werror --style=file:${LIBRARY}/.clang-format ${HAND_WRITTEN}`;
 });
 
 // Most of the time goes into the standard headers, so everything is checked as one translation unit.
@@ -66,9 +66,12 @@ test("clang-tidy accepts the library, its tests, the examples and the README's o
     );
   const unit = join(folder, 'all.cpp');
   writeFileSync(unit, [...sources, 'using namespace std::chrono_literals;', ...examples, ''].join('\n'));
+  // Clang must read the standard library of the compiler that builds the library, which need not be the system's.
+  const { stdout: libgcc } = await execa`c++ -print-libgcc-file-name`;
+  const language = ['-std=c++23', `--gcc-install-dir=${dirname(libgcc)}`];
   // A renamed `main` has no implicit return. The build still reports this warning.
-  const flags = ['-std=c++20', `-I${LIBRARY}/include`, ...WARNINGS, '-Wno-return-type'];
-  await execa`clang-tidy --quiet --config-file=${LIBRARY}/.clang-tidy ${unit} -- ${flags}`;
+  const flags = [...language, `-I${LIBRARY}/include`, ...WARNINGS, '-Wno-return-type'];
+  await execa`clang-tidy-22 --quiet --config-file=${LIBRARY}/.clang-tidy ${unit} -- ${flags}`;
 });
 
 test('the shell executor has at most 45 lines', () => {

@@ -228,7 +228,7 @@ Json Client::call(const Json& call) const { return connection_->call(call, detai
 
 void Client::require(const std::string& feature) const {
   const auto info = api().get_info();
-  if (std::find(info.features.begin(), info.features.end(), feature) != info.features.end()) return;
+  if (std::ranges::contains(info.features, feature)) return;
   detail::fail("REFUSED", "the cluster's release (" + info.release + ") lacks the feature '" + feature +
                               "'. Upgrade the masters and agents");
 }

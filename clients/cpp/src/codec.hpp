@@ -174,7 +174,7 @@ class Reader {
 
   void finish(Json& extra) const {
     for (const auto& member : json_.members()) {
-      if (std::find(known_.begin(), known_.end(), member.key) == known_.end()) extra.set(member.key, member.value);
+      if (!std::ranges::contains(known_, member.key)) extra.set(member.key, member.value);
     }
   }
 

@@ -17,7 +17,7 @@ bool is_mesos_call(const std::string& type) {
       " SHRINK_VOLUME GET_MAINTENANCE_STATUS GET_MAINTENANCE_SCHEDULE UPDATE_MAINTENANCE_SCHEDULE START_MAINTENANCE"
       " STOP_MAINTENANCE DRAIN_AGENT DEACTIVATE_AGENT REACTIVATE_AGENT GET_QUOTA UPDATE_QUOTA SET_QUOTA REMOVE_QUOTA"
       " TEARDOWN MARK_AGENT_GONE ";
-  return kCalls.find(" " + type + " ") != std::string_view::npos;
+  return kCalls.contains(" " + type + " ");
 }
 
 bool is_read_call(const std::string& type) {
@@ -222,10 +222,9 @@ Response Connection::send_to_services(const RouteRequest& route, Duration timeou
     is_unknown = is_unknown || (route.is_change && result.is_outcome_unknown());
     if (is_transient(status) && until(deadline) >= 2 * kRetryPause) continue;
 
-    const auto error =
-        status != 0 ? error_of(result.response, route.name)
-                    : Json{{"code", result.is_untrusted ? "TLS_UNKNOWN_CA" : "NO_LEADER"},
-                           {"message", "cannot send " + route.name + " to the services scheduler: " + result.failure}};
+    Json error{{"code", result.is_untrusted ? "TLS_UNKNOWN_CA" : "NO_LEADER"},
+               {"message", "cannot send " + route.name + " to the services scheduler: " + result.failure}};
+    if (status != 0) error = error_of(result.response, route.name);
     const bool is_final =
         !is_transient(status) && status < 500 && result.response.headers.contains("mesoctl-idempotency");
     if (is_unknown && !is_final) fail_unknown(route.name, error["message"].string());

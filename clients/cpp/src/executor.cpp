@@ -180,7 +180,8 @@ class ExecutorDriver : public std::enable_shared_from_this<ExecutorDriver> {
     std::size_t size = 0;
     unsent_.clear();
     for (const auto& update : unacknowledged_updates_) {
-      if (unsent_.empty() && (size += update.dump().size()) <= kMaxCallBytes) {
+      if (size <= kMaxCallBytes) size += update.dump().size();
+      if (size <= kMaxCallBytes) {
         updates.push_back(update);
       } else {
         unsent_.push_back(make_call("UPDATE", update));

@@ -170,7 +170,8 @@ std::optional<Resources> RunningExecutors::add(const mesos::Offer& offer, const 
 
 std::optional<Resources> RunningExecutors::find(const mesos::Offer& offer, const std::string& id) try {
   auto& known = by_agent_[offer.agent_id.value];
-  const auto response = known.contains(id) ? Json() : connection_->call({{"type", "GET_EXECUTORS"}}, after(15s));
+  if (known.contains(id)) return known[id];
+  const auto response = connection_->call({{"type", "GET_EXECUTORS"}}, after(15s));
   for (const auto& entry : response["get_executors"]["executors"].items()) {
     if (entry["executor_info"]["framework_id"]["value"] != offer.framework_id.value) continue;
     auto info = mesos::ExecutorInfo::from_json(entry["executor_info"]);
@@ -211,9 +212,10 @@ std::optional<ExecutorShare> OfferPlan::take(const Needs& needs, mesos::Executor
   const auto taken = left.take(needs);
   if (!own || !taken) return std::nullopt;
   if (!executors_.contains(id)) executors_[id] = running.add(offer, id, own->resources);
-  if (!executors_[id]) return std::nullopt;
+  const auto& resources = executors_[id];
+  if (!resources) return std::nullopt;
   remaining = std::move(left);
-  executor.resources = *executors_[id];
+  executor.resources = *resources;
   return ExecutorShare{*taken, std::move(executor)};
 }
 

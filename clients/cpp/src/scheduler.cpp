@@ -26,7 +26,7 @@ std::string current_user() {
 /// Returns `preferred` unless the account is bound to other names, and then the first that is not a pattern.
 std::string choose_allowed(const Json& allowed, const std::string& preferred) {
   const auto& names = allowed.items();
-  if (std::find(names.begin(), names.end(), Json(preferred)) != names.end()) return preferred;
+  if (std::ranges::contains(names, Json(preferred))) return preferred;
   for (const auto& name : names) {
     if (!name.string().ends_with('%')) return name.string();
   }

@@ -102,9 +102,14 @@ std::vector<StoreEntry> Store::entries(const std::string& prefix) const { return
 std::int64_t Store::write(const std::vector<StoreWrite>& writes, const std::optional<StoreLease>& lease) const {
   auto changes = Json::array();
   for (const auto& [key, value, if_revision] : writes) {
-    auto change = value ? Json{{"value", Bytes{*value}}} : Json{{"delete", true}};
+    Json change{{"key", key}};
+    if (value) {
+      change.set("value", Bytes{*value});
+    } else {
+      change.set("delete", true);
+    }
     if (if_revision) change.set("if_revision", *if_revision);
-    changes.push_back(change.set("key", key));
+    changes.push_back(std::move(change));
   }
   const auto response = call("STORE_WRITE", {{"changes", changes}, {"lease", lease ? lease->id() : Json()}});
   return response["store_written"]["revision"].integer();

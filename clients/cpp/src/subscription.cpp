@@ -132,7 +132,7 @@ void Subscription::remember(const Json& call) {
   const auto& roles = body["roles"].items().empty() ? all : body["roles"].items();
   // The master ignores a call that names another role, but would reject a subscription that does.
   for (const auto& role : roles) {
-    if (std::find(all.begin(), all.end(), role) == all.end()) return;
+    if (!std::ranges::contains(all, role)) return;
   }
   for (const auto& role : roles) {
     suppressed_.erase(role.string());

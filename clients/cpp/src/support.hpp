@@ -24,7 +24,7 @@ inline Duration until(Time deadline) { return std::max(0ms, std::chrono::ceil<Du
 inline bool has_passed(Time deadline) { return Clock::now() >= deadline; }
 
 inline bool is_one_of(std::string_view value, std::initializer_list<std::string_view> values) {
-  return std::find(values.begin(), values.end(), value) != values.end();
+  return std::ranges::contains(values, value);
 }
 
 /// Returns true for the terminal states that executors report.

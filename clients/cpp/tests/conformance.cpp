@@ -97,8 +97,9 @@ Json take(const Json& request) {
   auto results = Json::array();
   for (const auto& need : request["needs"].items()) {
     const auto taken = remaining.take(to_needs(need));
-    results.push_back(taken ? Json{{"resources", to_array(taken->resources)}, {"ports", to_array(taken->ports)}}
-                            : Json());
+    Json result;
+    if (taken) result = {{"resources", to_array(taken->resources)}, {"ports", to_array(taken->ports)}};
+    results.push_back(std::move(result));
   }
   return results;
 }

@@ -140,9 +140,8 @@ class Client {
 
   /// Stores a job and starts it. A job without a name is temporary.
   Run run(const Job& job, const api::SubmitRunRequest& overrides = {}) const;
-  /// Starts a stored job. This is a template because GCC 12 would also convert `{.cmd = "date"}` to a string.
-  template <class Name, class = std::enable_if_t<std::is_convertible_v<const Name&, std::string_view>>>
-  Run run(const Name& job, const api::SubmitRunRequest& overrides = {}) const {
+  /// Starts a stored job.
+  Run run(std::string_view job, const api::SubmitRunRequest& overrides = {}) const {
     return run_stored(std::string(job), overrides);
   }
   /// Returns a handle, without contacting the cluster.

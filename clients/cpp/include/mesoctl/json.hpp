@@ -60,6 +60,7 @@ class Json {
   [[nodiscard]] bool contains(std::string_view key) const;
   const Json& operator[](std::string_view key) const&;
   // A temporary returns values, so that `for (auto& item : client.call(...)["list"].items())` does not dangle.
+  // NOLINTNEXTLINE(readability-make-member-function-const)
   Json operator[](std::string_view key) && { return (*this)[key]; }
   [[nodiscard]] std::vector<Json> items() &&;
   [[nodiscard]] std::vector<Member> members() &&;

@@ -24,7 +24,7 @@ class StreamIterator {
     }
   }
 
-  T& operator*() const { return *current_; }
+  T& operator*() const { return *current_; }  // NOLINT(bugprone-unchecked-optional-access)
   StreamIterator& operator++() {
     current_.reset();
     if (auto next = source_->next()) current_.emplace(std::move(*next));
