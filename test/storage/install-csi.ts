@@ -1,7 +1,7 @@
 /** Caches what the test plugin loads, and the conformance suite that checks the plugin. */
 import { join } from 'node:path';
 import { execa } from 'execa';
-import { installFromConda, TEST_CACHE } from '../harness/conda.js';
+import { TEST_CACHE } from '../harness/conda.js';
 
 const SPEC = 'v1.11.0';
 const GRPC = '1.14.7';
@@ -22,16 +22,12 @@ const INSTALL_SANITY = `GOBIN=$PWD go install -gcflags='all=-N -l -dwarf=false' 
   github.com/kubernetes-csi/csi-test/v5/cmd/csi-sanity@${SANITY}`;
 
 /** Runs a script in an empty directory. The marker is written last, so an interrupted installation is repeated. */
-async function installOnce(directory: string, script: string, goDirectory: string): Promise<void> {
+async function installOnce(directory: string, script: string): Promise<void> {
   const once = `[ ! -e "$1/.installed" ] || exit 0\nrm -rf "$1"\nmkdir "$1"\ncd "$1"\n${script}\ntouch .installed`;
-  await execa('flock', [`${directory}.lock`, 'sh', '-ec', once, 'sh', directory], {
-    env: { PATH: `${goDirectory}:${process.env.PATH}`, GOROOT: '', CGO_ENABLED: '0' },
-  });
+  await execa('flock', [`${directory}.lock`, 'sh', '-ec', once, 'sh', directory], { env: { CGO_ENABLED: '0' } });
 }
 
 export async function install(): Promise<void> {
-  // csi-sanity needs Go 1.26, and Debian 12 has 1.19.
-  const goDirectory = await installFromConda('go-nocgo', '1.26');
-  await installOnce(PLUGIN_LIBRARIES, INSTALL_LIBRARIES, goDirectory);
-  await installOnce(join(CSI_SANITY, '..'), INSTALL_SANITY, goDirectory);
+  await installOnce(PLUGIN_LIBRARIES, INSTALL_LIBRARIES);
+  await installOnce(join(CSI_SANITY, '..'), INSTALL_SANITY);
 }
