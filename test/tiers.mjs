@@ -47,7 +47,7 @@ export const DEFAULT_TIERS = [
   },
 ];
 
-const GO = ['golang-go', 'golang-github-mesos-mesos-go-dev', 'golang-github-gogo-protobuf-dev'];
+const GO = ['go', 'golang-github-mesos-mesos-go-dev', 'golang-github-gogo-protobuf-dev'];
 const DOCKER = ['root', 'docker.io', 'iproute2', 'iptables', 'busybox-static'];
 const NETWORK_DISKS = ['nbdkit', 'libnbd-bin', 'fuse3', 'xfsprogs'];
 const SERVERS = ['postgresql', 'redis-server', 'nginx', 'default-jdk-headless', 'python3-gunicorn'];
@@ -93,7 +93,8 @@ export const SYSTEM_TIERS = [
     summary: 'the Python, Java and C++ libraries are linted, tested, installed and run against a secured cluster',
     needs: [
       ...['root', 'iproute2', 'openssl', 'python3-venv', 'default-jdk-headless', 'maven'],
-      ...['cmake', 'libcurl4-openssl-dev', 'nlohmann-json3-dev', 'libgtest-dev', 'clang-tidy', 'clang-format'],
+      ...['gcc', 'cmake', 'libcurl4-openssl-dev', 'nlohmann-json3-dev', 'libgtest-dev'],
+      ...['clang-tidy-22', 'clang-format-22'],
     ],
     hasLongForm: true,
   },
@@ -165,6 +166,7 @@ export const SYSTEM_TIERS = [
       'procps',
       'micromamba',
       'restic',
+      'go',
       ...NETWORK_DISKS,
       ...SERVERS,
     ],
@@ -247,6 +249,7 @@ export const SYSTEM_TIERS = [
       ...['root', 'iproute2', 'nftables', 'busybox-static', 'dnsmasq-base', 'curl', 'jq', 'procps', 'openssl'],
       ...['micromamba', 'restic', 'podman', 'docker-registry', 'prometheus', 'rsyslog', 'lxc', 'bind9-dnsutils'],
       ...['openmpi-bin', 'libopenmpi-dev', 'mpich', 'libmpich-dev', 'sqlite3', 'python3-cloudpickle', 'socat'],
+      'go',
       ...NETWORK_DISKS,
       ...SERVERS,
     ],
@@ -317,7 +320,7 @@ export const SYSTEM_TIERS = [
   {
     name: 'languages',
     summary: 'the example frameworks that use the Mesos v1 API without a client library',
-    needs: GO,
+    needs: ['go'],
   },
   {
     name: 'terminal',

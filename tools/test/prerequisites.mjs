@@ -13,9 +13,8 @@ const PACKAGES = {
   'busybox-static': '/bin/busybox',
   bzip2: 'bzip2',
   'chromium-headless-shell': 'chromium-headless-shell',
-  'clang-format': 'clang-format',
-  'clang-tidy': 'clang-tidy',
-  cmake: 'cmake',
+  'clang-format-22': 'clang-format-22',
+  'clang-tidy-22': 'clang-tidy-22',
   'containernetworking-plugins': '/usr/lib/cni/bridge',
   cpio: 'cpio',
   curl: 'curl',
@@ -34,7 +33,6 @@ const PACKAGES = {
   'g++-aarch64-linux-gnu': 'aarch64-linux-gnu-g++',
   'golang-github-gogo-protobuf-dev': `${GO_SOURCES}/gogo/protobuf`,
   'golang-github-mesos-mesos-go-dev': `${GO_SOURCES}/mesos/mesos-go`,
-  'golang-go': 'go',
   groff: 'groff',
   iproute2: 'ip',
   iptables: 'iptables',
@@ -103,7 +101,16 @@ const OTHERS = {
     isMet: () => gitOutput('rev-parse', '--is-shallow-repository') === 'false',
     remedy: 'run it in a git clone with the whole history (git fetch --unshallow)',
   },
+  cmake: { isMet: () => hasVersion(['cmake', '--version'], 4, 4), remedy: 'put CMake 4.4 or later on the PATH' },
+  gcc: { isMet: () => hasVersion(['c++', '-dumpfullversion'], 16, 0), remedy: 'put GCC 16 or later on the PATH' },
+  go: { isMet: () => hasVersion(['go', 'version'], 1, 27), remedy: 'put Go 1.27 or later on the PATH' },
 };
+
+/** Returns whether the first version number that a command prints is at least `major`.`minor`. */
+function hasVersion([program, ...args], major, minor) {
+  const version = spawnSync(program, args, { encoding: 'utf8' }).stdout?.match(/(\d+)\.(\d+)/);
+  return Boolean(version) && (Number(version[1]) - major || Number(version[2]) - minor) >= 0;
+}
 
 /** Returns the trimmed output of a git command in this checkout, or undefined if the command fails. */
 function gitOutput(...args) {
