@@ -127,7 +127,7 @@ class Response:
             error = json.loads(self.body)["error"]
             details |= error["details"]
             return kind(error["message"], code=error["code"], details=details, suggestions=error["try"] or login)
-        except (ValueError, KeyError, TypeError):
+        except ValueError, KeyError, TypeError:
             reason = self.body[:1000].decode(errors="replace").strip() or f"HTTP {self.status}"
             return kind(
                 f"{operation} failed at {self.address}: {reason}",
@@ -263,7 +263,7 @@ class Transport:
                 sock.settimeout(timeout)
                 http.request(method, path, data, headers)
                 reader = SocketReader(sock, timeout, check)
-                raw = HTTPResponse(cast(socket.socket, reader))
+                raw = cleanup.enter_context(HTTPResponse(cast(socket.socket, reader)))
                 raw.begin()
                 if address in self._settings.masters and raw.status != 503:
                     self._gateway = address
