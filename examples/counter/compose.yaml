@@ -1,6 +1,6 @@
 services:
   web:
-    image: python:3.12-slim
+    image: python:3.15-slim
     command: [python3, /app/web.py]
     volumes: ["./app:/app:ro"]
     expose: ["8000"]

@@ -44,7 +44,7 @@ export function readLibraryNames(root: string): Readonly<Record<string, readonly
 /** Callers can pass arguments by name, so those names are listed too, as in `connect(master)`. */
 export function pythonNames(source: string): readonly string[] {
   const visit = ({ children, text }: Block): readonly string[] => {
-    const [, keyword, name] = /^(?:async )?(class |def )?([a-zA-Z]\w*)(?:[(:]| =)/.exec(text) ?? [];
+    const [, keyword, name] = /^(?:async )?(class |def )?([a-zA-Z]\w*)(?:(?:\[.*?\])?[(:]| =)/.exec(text) ?? [];
     if (name === undefined || (keyword === undefined && text.endsWith(':'))) return [];
     if (keyword === 'class ') return withMembers(name, children.flatMap(visit));
     const parameters = keyword === undefined ? [] : (text.match(/(?<=[(,] *)[a-z]\w*(?=: )/g) ?? []);

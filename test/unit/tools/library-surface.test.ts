@@ -17,9 +17,11 @@ class Run:
 
     def _poll(self) -> None: ...
 
-def connect(masters: str) -> Run: ...`;
+def connect(masters: str) -> Run: ...
+
+def submit[**P, T](fn: Callable[P, T]) -> T: ...`;
   expect(pythonNames(source).join(' ')).toBe(
-    'Run Run.id Run.wait Run.wait(timeout) Run.wait(quiet) connect connect(masters)',
+    'Run Run.id Run.wait Run.wait(timeout) Run.wait(quiet) connect connect(masters) submit submit(fn)',
   );
 });
 

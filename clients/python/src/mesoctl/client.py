@@ -9,7 +9,7 @@ from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from functools import partial
 from types import ModuleType
-from typing import Any, Literal, Self, TypeVar, Unpack, cast
+from typing import Any, Literal, Self, Unpack, cast
 from warnings import warn
 
 from . import mesos, types
@@ -23,7 +23,6 @@ from .settings import StrPath, resolve_settings
 from .store import Store, StoreLease
 
 LogStream = Literal["stdout", "stderr"]
-_Report = TypeVar("_Report", bound=Mapping[str, Any])
 _WAIT_GRACE_SECONDS = 2
 _PLACEMENT_WARNING_SECONDS = 5
 _log = logging.getLogger("mesoctl")
@@ -37,7 +36,7 @@ def connect(
     token_file: StrPath | None = None,
     context: str | None = None,
     timeout: float = 60,
-) -> "Client":
+) -> Client:
     """Return a client, by default of the cluster that the `mesoctl` command uses.
 
     Args:
@@ -87,7 +86,7 @@ class Client:
 
     def apply(
         self, *documents: types.AnyDocument, message: str | None = None, **options: Unpack[types.ApplyOptions]
-    ) -> "Change":
+    ) -> Change:
         """Store all documents or none. `message` is recorded in the history of changed apps."""
         for index, document in enumerate(documents):
             if not isinstance(document, Mapping):
@@ -101,20 +100,20 @@ class Client:
         response = api.apply({"documents": list(documents), **options})
         return Change(self._connection, response["changes"], response["warnings"], response.get("project"))
 
-    def scale(self, name: str, instances: int | Literal["all"], *, force: bool = False) -> "Change":
+    def scale(self, name: str, instances: int | Literal["all"], *, force: bool = False) -> Change:
         """Set the number of an app's instances. `force` replaces a deployment in progress."""
         response = self.api.perform_action(
             {"kind": "app", "name": name, "action": "scale", "instances": instances, "force": force}
         )
         return Change(self._connection, [response], response.get("warnings", []))
 
-    def run(self, job: str | types.RunDocument | types.JobDocument, **overrides: Unpack[types.RunOptions]) -> "Run":
+    def run(self, job: str | types.RunDocument | types.JobDocument, **overrides: Unpack[types.RunOptions]) -> Run:
         """Start a stored job or a job document, which needs neither `kind` nor `name`."""
         source = {"job": job} if isinstance(job, str) else {"document": {"kind": "job", **job}}
         response = self.api.submit_run(cast(types.SubmitRunRequest, {**source, **overrides}))
         return self.get_run(response["name"])
 
-    def get_run(self, run_id: str) -> "Run":
+    def get_run(self, run_id: str) -> Run:
         """Return the handle of an existing run, without sending a request."""
         return Run(self._connection, run_id)
 
@@ -132,7 +131,7 @@ class Client:
         """Yield a task's output so far or, with `follow`, until the task has terminated."""
         return _read_log(self.api, task, stream, offset, follow=follow)
 
-    def events(self, after: str | None = None, *, project: str | None = None) -> "EventStream":
+    def events(self, after: str | None = None, *, project: str | None = None) -> EventStream:
         """Follow the events after a cursor, by default from the oldest one."""
         return EventStream(self.api, after, project)
 
@@ -321,7 +320,7 @@ def _deadline(timeout: float | None) -> float:
     return math.inf if timeout is None else time.monotonic() + timeout
 
 
-def _wait(connection: Connection, read: Callable[..., _Report], deadline: float) -> _Report:
+def _wait[Report: Mapping[str, Any]](connection: Connection, read: Callable[..., Report], deadline: float) -> Report:
     """Repeat `read(api, wait=...)` while the verdict is pending, or the cluster is unavailable."""
     # A wait with a deadline outlasts any outage, but no request may run far beyond it.
     timeout = None if deadline == math.inf else _WAIT_GRACE_SECONDS

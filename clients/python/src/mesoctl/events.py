@@ -4,7 +4,7 @@ import base64
 import threading
 from collections.abc import Callable
 from dataclasses import dataclass, replace
-from typing import Any, TypeAlias, Unpack, cast
+from typing import Any, Unpack, cast
 
 from . import mesos
 from .errors import ConflictError, InvalidError
@@ -42,7 +42,7 @@ class Offer(RemainingResources):
         self,
         info: mesos.Offer,
         send: Callable[[mesos.Call], object],
-        launching: list["Offer"],
+        launching: list[Offer],
         executors: RunningExecutors,
         owner: Callable[[], Any],
     ) -> None:
@@ -252,6 +252,7 @@ class Failure:
     status: int | None
 
 
-SchedulerEvent: TypeAlias = (
+# A `type` statement would not work with isinstance.
+SchedulerEvent = (
     Subscribed | Disconnected | Offer | Update | Rescind | InverseOffer | OperationUpdate | Message | Failure
 )

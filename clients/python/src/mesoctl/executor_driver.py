@@ -18,7 +18,7 @@ from contextlib import closing, suppress
 from dataclasses import dataclass
 from http.client import HTTPException
 from itertools import accumulate
-from typing import Any, Self, TypeAlias
+from typing import Any, Self
 
 from . import mesos
 from .errors import ConflictError, InvalidError, UnavailableError
@@ -36,7 +36,7 @@ _UNITS = {"ns": 1e-9, "us": 1e-6, "ms": 1e-3, "secs": 1, "mins": 60, "hrs": 3600
 class Task:
     """A task of this executor. Any thread may report its state. Updates after a terminal one are ignored."""
 
-    def __init__(self, info: mesos.TaskInfo, driver: "Executor") -> None:
+    def __init__(self, info: mesos.TaskInfo, driver: Executor) -> None:
         self.info = info
         self.id = info["task_id"]["value"]
         self.data = base64.b64decode(info.get("data", ""))
@@ -101,10 +101,11 @@ class SchedulerMessage:
     data: bytes
 
 
-ExecutorEvent: TypeAlias = Launch | Kill | SchedulerMessage
+# A `type` statement would not work with isinstance.
+ExecutorEvent = Launch | Kill | SchedulerMessage
 
 
-def executor() -> "Executor":
+def executor() -> Executor:
     """Subscribe to the agent that has started this process as a custom executor."""
     return Executor(os.environ)
 

@@ -272,7 +272,7 @@ class Scheduler(Iterator[SchedulerEvent]):
             raise UnavailableError(f"Cannot send {call['type']}: no leading master is reachable.")
         try:
             self._subscription.send({**call, "framework_id": self._framework["id"]})
-        except (InvalidError, DeniedError, ConflictError):
+        except InvalidError, DeniedError, ConflictError:
             for task_id in launched:
                 del self._tasks[task_id]
             if offer_ids := call.get("accept", {}).get("offer_ids"):

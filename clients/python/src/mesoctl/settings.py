@@ -113,6 +113,6 @@ def _show_context(context: str | None, masters: Sequence[str]) -> dict[str, Any]
             cause, suggestions = error["message"], error.get("try", [])
     except (OSError, subprocess.TimeoutExpired) as error:
         cause = str(error)
-    except (KeyError, ValueError):
+    except KeyError, ValueError:
         cause = "it reports no connection. Upgrade the command to 0.3.0 or later."
     raise InvalidError(f"Cannot find the cluster with `mesoctl context show`: {cause}", suggestions=suggestions)

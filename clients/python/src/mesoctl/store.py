@@ -42,7 +42,7 @@ class Store:
         values: Mapping[str, bytes | None],
         *,
         if_revision: Mapping[str, int] | None = None,
-        lease: "StoreLease | None" = None,
+        lease: StoreLease | None = None,
     ) -> int:
         """Set all keys or none, and return the revision. None deletes a key.
 
@@ -61,7 +61,7 @@ class Store:
 
     def lease(
         self, name: str, *, holder: str | None = None, ttl: float = 10, value: str = "", timeout: float | None = None
-    ) -> "StoreLease":
+    ) -> StoreLease:
         """Wait for a lease. `ttl` is 2 to 60 seconds. A restarted process with the same `holder` need not wait."""
         holder = holder or f"{socket.gethostname()}/{uuid.uuid4().hex}"
         deadline = math.inf if timeout is None else time.monotonic() + timeout

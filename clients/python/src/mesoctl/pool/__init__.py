@@ -6,7 +6,7 @@ from collections.abc import Callable, Iterable, Iterator
 from concurrent.futures import Executor, Future
 from itertools import islice
 from types import ModuleType
-from typing import TYPE_CHECKING, Any, ParamSpec, SupportsIndex, TypeVar
+from typing import TYPE_CHECKING, Any, SupportsIndex
 
 from .. import types
 from ..connection import Connection, unsupported
@@ -19,8 +19,6 @@ if TYPE_CHECKING:
     from ..client import Client, Run
 
 _MAX_WORKERS = 256
-_P = ParamSpec("_P")
-_T = TypeVar("_T")
 
 
 class Pool(Executor):
@@ -28,7 +26,7 @@ class Pool(Executor):
 
     def __init__(
         self,
-        client: "Client",
+        client: Client,
         connection: Connection,
         *,
         workers: int,
@@ -55,7 +53,7 @@ class Pool(Executor):
         weakref.finalize(self, self._dispatcher.close).atexit = False
 
     @property
-    def run(self) -> "Run":
+    def run(self) -> Run:
         """The run whose tasks hold the workers. If its lease expires, the next call starts another."""
         return self._run.current
 
@@ -69,33 +67,35 @@ class Pool(Executor):
         else:
             self._dispatcher.abort()
 
-    def submit(self, fn: Callable[_P, _T], /, *args: _P.args, **kwargs: _P.kwargs) -> Future[_T]:
+    def submit[**P, T](self, fn: Callable[P, T], /, *args: P.args, **kwargs: P.kwargs) -> Future[T]:
         """Queue a call. It is pickled when a worker takes it, and can be cancelled until then."""
-        future: Future[_T] = Future()
+        future: Future[T] = Future()
         self._dispatcher.submit(Call(future, fn, args, kwargs, self._retries))
         return future
 
-    def map(
+    def map[T](
         self,
-        fn: Callable[..., _T],
+        fn: Callable[..., T],
         *iterables: Iterable[Any],
         timeout: float | None = None,
         chunksize: int = 1,
-        **options: Any,
-    ) -> Iterator[_T]:
+        buffersize: int | None = None,
+    ) -> Iterator[T]:
         """Queue a call for each item, and yield the results in order.
 
         A worker takes `chunksize` items at a time, which fail and are retried together.
-        `options` are those that later Python versions add, such as `buffersize`.
+        `buffersize` limits the number of queued chunks whose results have not been yielded.
         """
         if chunksize < 1:
             raise ValueError("chunksize must be >= 1.")
         if chunksize == 1:
-            return super().map(fn, *iterables, timeout=timeout, **options)
+            return super().map(fn, *iterables, timeout=timeout, buffersize=buffersize)
         items = zip(*iterables, strict=False)
         chunks = iter(lambda: list(islice(items, chunksize)), [])
         # A lambda is pickled by value, so workers do not need this package.
-        results = super().map(lambda chunk: [fn(*args) for args in chunk], chunks, timeout=timeout, **options)
+        results = super().map(
+            lambda chunk: [fn(*args) for args in chunk], chunks, timeout=timeout, buffersize=buffersize
+        )
         return (result for chunk in results for result in chunk)
 
     def shutdown(self, wait: bool = True, *, cancel_futures: bool = False) -> None:

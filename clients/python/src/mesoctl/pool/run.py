@@ -14,7 +14,7 @@ _LEASE = "60s"
 class PoolRun:
     """Starts a run and renews its lease. `current` is the handle of the latest run."""
 
-    def __init__(self, client: "Client", job: types.RunDocument, *, has_lease: bool) -> None:
+    def __init__(self, client: Client, job: types.RunDocument, *, has_lease: bool) -> None:
         self._client, self._job = client, job
         self.current = client.run(job, lease=_LEASE) if has_lease else client.run(job)
         self._lease = self._keep_alive() if has_lease else None
