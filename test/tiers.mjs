@@ -92,7 +92,7 @@ export const SYSTEM_TIERS = [
     name: 'clients',
     summary: 'the Python, Java and C++ libraries are linted, tested, installed and run against a secured cluster',
     needs: [
-      ...['root', 'iproute2', 'openssl', 'python3-venv', 'default-jdk-headless', 'maven'],
+      ...['root', 'iproute2', 'openssl', 'micromamba', 'default-jdk-headless', 'maven'],
       ...['gcc', 'cmake', 'libcurl4-openssl-dev', 'nlohmann-json3-dev', 'libgtest-dev'],
       ...['clang-tidy-22', 'clang-format-22'],
     ],
@@ -248,13 +248,13 @@ export const SYSTEM_TIERS = [
     needs: [
       ...['root', 'iproute2', 'nftables', 'busybox-static', 'dnsmasq-base', 'curl', 'jq', 'procps', 'openssl'],
       ...['micromamba', 'restic', 'podman', 'docker-registry', 'prometheus', 'rsyslog', 'lxc', 'bind9-dnsutils'],
-      ...['openmpi-bin', 'libopenmpi-dev', 'mpich', 'libmpich-dev', 'sqlite3', 'python3-cloudpickle', 'socat'],
+      ...['openmpi-bin', 'libopenmpi-dev', 'mpich', 'libmpich-dev', 'sqlite3', 'socat'],
       'go',
       ...NETWORK_DISKS,
       ...SERVERS,
     ],
     conda: { traefik: 3, 'minio-server': 2025, postgresql: 17 },
-    installers: ['storage/install-csi.ts'],
+    installers: ['storage/install-csi.ts', 'guides/install-python.ts'],
     hasPrivateNetwork: true,
   },
   {
@@ -271,7 +271,7 @@ export const SYSTEM_TIERS = [
   {
     name: 'api',
     summary: "the native API is used with Python's urllib, and fuzzed with Schemathesis",
-    needs: ['python3-venv'],
+    needs: ['micromamba'],
     hasLongForm: true,
   },
   {
@@ -294,7 +294,6 @@ export const SYSTEM_TIERS = [
     needs: [
       ...['root', 'iproute2', 'nftables', 'busybox-static', 'docker-registry', 'restic', 'curl', 'jq', 'shellcheck'],
       ...['git-history', 'micromamba', 'python3-venv', 'openmpi-bin', 'libopenmpi-dev', 'default-jdk-headless'],
-      'python3-cloudpickle',
     ],
     installers: ['scripts/install-programs.ts'],
     hasLongForm: true,

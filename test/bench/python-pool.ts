@@ -7,7 +7,7 @@
  * The pool gets one `submit` for each call, and Dask gets the burst through `Client.map` and `gather`, its bulk interface.
  * A fifth as many calls warm up each measurement. CPU time includes the client, the daemons and the workers.
  *
- * Requires root, and `pip install distributed` for the interpreter.
+ * Requires root, and `pip install distributed` for the interpreter, which must be Python 3.15 or later.
  */
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';

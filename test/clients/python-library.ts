@@ -2,17 +2,18 @@
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { execa } from 'execa';
+import { installPython } from '../harness/python.js';
 import { buildOnce } from './build-once.js';
 import type { Programs } from './libraries.js';
 
-const THIS_FILE = 'test/clients/python-library.ts';
+const BUILD_FILES = ['test/clients/python-library.ts', 'test/harness/python.ts'];
 const REQUIREMENTS = 'clients/python/requirements-dev.txt';
 const PIP_INSTALL = ['install', '--quiet', '--no-compile', '--disable-pip-version-check'];
 
 /** Resolves with the folder of the development tools' programs. */
 export async function installTools(): Promise<string> {
-  const directory = await buildOnce('python-tools', [THIS_FILE, REQUIREMENTS], async (cwd) => {
-    await execa('python3', ['-m', 'venv', 'venv'], { cwd });
+  const directory = await buildOnce('python-tools', [...BUILD_FILES, REQUIREMENTS], async (cwd) => {
+    await execa(await installPython(), ['-m', 'venv', 'venv'], { cwd });
     await execa(join(cwd, 'venv/bin/pip'), [...PIP_INSTALL, '-r', join(cwd, 'source', REQUIREMENTS)]);
   });
   return join(directory, 'venv/bin');
@@ -29,7 +30,7 @@ export async function createEnvironment(folder: string, requirement: string): Pr
 /** `python` has the wheel installed, and `source` is a copy of the files that it was built from. */
 export async function install(): Promise<Programs & { readonly python: string; readonly source: string }> {
   const tools = await installTools();
-  const directory = await buildOnce('python', [THIS_FILE, 'clients/python', 'examples/python'], async (cwd) => {
+  const directory = await buildOnce('python', [...BUILD_FILES, 'clients/python', 'examples/python'], async (cwd) => {
     const args = ['--wheel', '--no-isolation', '--outdir', 'dist', 'source/clients/python'];
     await execa(join(tools, 'pyproject-build'), args, { cwd });
     await createEnvironment(join(cwd, 'venv'), join(cwd, 'dist', ...readdirSync(join(cwd, 'dist'))));

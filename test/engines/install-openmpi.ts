@@ -4,17 +4,21 @@ import { execa } from 'execa';
 import { buildOnce } from '../clients/build-once.js';
 import { installTools } from '../clients/python-library.js';
 import { installFromConda } from '../harness/conda.js';
+import { createVenv } from '../harness/python.js';
 
 const PACKAGE = 'integrations/openmpi';
 
 /** Resolves with the folders of the programs. */
 export async function install(): Promise<Readonly<Record<'launcher' | 'openMpi5' | 'tools', string>>> {
   const tools = await installTools();
-  const directory = await buildOnce('openmpi', ['test/engines/install-openmpi.ts', PACKAGE], async (cwd) => {
-    // The environment links to its interpreter, which tasks must be able to reach.
-    await execa('/usr/bin/python3', ['-m', 'venv', '--without-pip', 'venv'], { cwd });
-    await execa(join(tools, 'pip'), ['--python', 'venv', 'install', `./source/${PACKAGE}`], { cwd });
-  });
+  const directory = await buildOnce(
+    'openmpi',
+    ['test/engines/install-openmpi.ts', 'test/harness/python.ts', PACKAGE],
+    async (cwd) => {
+      await createVenv(join(cwd, 'venv'));
+      await execa(join(tools, 'pip'), ['--python', 'venv', 'install', `./source/${PACKAGE}`], { cwd });
+    },
+  );
   return {
     launcher: join(directory, 'venv/bin'),
     openMpi5: await installFromConda('openmpi', 5),

@@ -5,6 +5,7 @@ import { execa } from 'execa';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { withDevCluster } from '../clients/dev-cluster.js';
 import { projectRoot } from '../harness/process.mjs';
+import { installPython } from '../harness/python.js';
 import { EngineCluster, MEMBER } from './engine-cluster.js';
 import { install } from './install-openmpi.js';
 
@@ -42,7 +43,8 @@ beforeAll(async () => {
   // The setting of one member must not reach the other.
   await onHost('a2', 'ip link set eth0 down; ip link set eth0 name lan7 up');
   await cluster.start();
-  copyFileSync(SCRIPT, shared('gang-mpirun'));
+  const shebang = `#!${cluster.cached(await installPython())}`;
+  writeFileSync(shared('gang-mpirun'), readFileSync(SCRIPT, 'utf8').replace(/^#!.*/, shebang), { mode: 0o755 });
   copyFileSync(join(projectRoot, 'examples/mpi/allreduce.c'), shared('allreduce.c'));
   writeFileSync(shared('abort.c'), ABORT);
   await cluster.output(MEMBER, ...GANG, '--', 'true');

@@ -67,7 +67,6 @@ const PACKAGES = {
   procps: 'pgrep',
   prometheus: 'promtool',
   'prometheus-alertmanager': 'prometheus-alertmanager',
-  'python3-cloudpickle': '/usr/lib/python3/dist-packages/cloudpickle',
   'python3-gunicorn': '/usr/lib/python3/dist-packages/gunicorn',
   'python3-marathon': '/usr/lib/python3/dist-packages/marathon',
   'python3-rq': '/usr/lib/python3/dist-packages/rq',

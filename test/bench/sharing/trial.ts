@@ -10,6 +10,7 @@ import { AGENT_CPUS, EngineCluster } from '../../engines/engine-cluster.js';
 import { install as installDask } from '../../engines/install-dask.js';
 import { install as installSpark, submitCommand } from '../../engines/install-spark.js';
 import { projectRoot, StartedProcess, until } from '../../harness/process.mjs';
+import { installPython } from '../../harness/python.js';
 import { MASTERS } from '../../multihost/cluster.js';
 import {
   ARMS,
@@ -127,7 +128,7 @@ async function prepareGangs(cluster: EngineCluster, { at, tasks }: Submission): 
   await execa('mpicc.openmpi', ['-o', program, join(projectRoot, 'examples/mpi/allreduce.c')]);
   const flags = `--role mpi --nodes 2 --cpus ${AGENT_CPUS} --timeout ${DEADLINE_SECONDS}s`;
   // The program itself sleeps for the last second.
-  const command = `${launcher} sh -c 'sleep ${ENGINES.mpi.taskSeconds - 1}; exec ${program}'`;
+  const command = `${cluster.cached(await installPython())} ${launcher} sh -c 'sleep ${ENGINES.mpi.taskSeconds - 1}; exec ${program}'`;
   const runGang = async (_: unknown, index: number) => {
     const output = await cluster.shell('admin', `mesoctl job run mpi-${at}-${index} ${flags} -- ${command}`);
     if (output.match(/: sum 10$/gm)?.length !== 4) throw new Error(`A gang printed a wrong result:\n${output}`);

@@ -2,8 +2,12 @@ import { join } from 'node:path';
 import { projectRoot } from '../../harness/process.mjs';
 import { cluster } from '../harness/clusters.js';
 import { testGuide } from '../harness/guide.js';
+import { providePython } from '../install-python.js';
 
 testGuide('batch/engines.md', {
-  prepare: (lab) => lab.install(join(projectRoot, 'integrations/openmpi/gang_mpirun.py'), 'gang-mpirun'),
+  prepare: async (lab) => {
+    await providePython(lab);
+    lab.install(join(projectRoot, 'integrations/openmpi/gang_mpirun.py'), 'gang-mpirun');
+  },
   setup: cluster({ agents: ['m1', 'm2'] }),
 });

@@ -1,5 +1,5 @@
 import { ONE_MACHINE } from '../harness/clusters.js';
 import { testGuide } from '../harness/guide.js';
-import { PYTHON_LIBRARY } from './python-library.js';
+import { PYTHON_LIBRARY, preparePython } from './python-library.js';
 
-testGuide('frameworks/first-scheduler.md', { setup: ONE_MACHINE + PYTHON_LIBRARY });
+testGuide('frameworks/first-scheduler.md', { prepare: preparePython, setup: ONE_MACHINE + PYTHON_LIBRARY });

@@ -1,4 +1,4 @@
 import { testGuide } from '../harness/guide.js';
-import { PYTHON_LIBRARY } from './python-library.js';
+import { PYTHON_LIBRARY, preparePython } from './python-library.js';
 
-testGuide('frameworks/testing.md', { setup: PYTHON_LIBRARY });
+testGuide('frameworks/testing.md', { prepare: preparePython, setup: PYTHON_LIBRARY });

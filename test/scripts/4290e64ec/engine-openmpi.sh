@@ -3,6 +3,7 @@
 . "$LIBRARY"
 
 install "$SOURCE/integrations/openmpi/gang_mpirun.py" gang-mpirun
+ln -s "$PYTHON" python3
 mpicc.openmpi -x c -o allreduce - <<'EOF'
 #include <mpi.h>
 #include <stdio.h>

@@ -32,7 +32,7 @@ PROGRAM
 declare -A pids
 trap 'kill -KILL "${pids[@]}" 2>/dev/null || true' EXIT
 for name in locked suspended killed deleted stopped; do
-  /usr/bin/python3 client.py "pool-$name" >"$name.out" &
+  "$POOL_PYTHON" client.py "pool-$name" >"$name.out" &
   pids[$name]=$!
 done
 for name in suspended killed deleted stopped; do eventually grep -q 'State:.T' "/proc/${pids[$name]}/status"; done
