@@ -1,7 +1,7 @@
 /** Caches Python, and the dependency of the Python library. */
 import { join } from 'node:path';
 import { installFromPypi } from '../harness/pypi.js';
-import { mountPython, PYTHON_VERSION } from '../harness/python.js';
+import { copyPython, PYTHON_VERSION } from '../harness/python.js';
 import type { Lab } from './harness/lab.js';
 
 /** Resolves with the folder of the package cloudpickle. */
@@ -12,8 +12,7 @@ export async function install(): Promise<string> {
 
 /** Makes the required Python the `python3` of every machine and user, and resolves with its path. */
 export async function providePython(lab: Lab): Promise<string> {
-  const { python, unmount } = await mountPython();
-  lab.defer(unmount);
+  const python = await copyPython(join(lab.scratchDir, 'python'));
   lab.install(python);
   return python;
 }

@@ -1,7 +1,5 @@
 /** The Python that the library and the integrations require. It comes from conda-forge, so the tier needs `micromamba`. */
-import { execFileSync } from 'node:child_process';
-import { mkdtempSync, rmdirSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { mkdirSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { execa } from 'execa';
 import { installFromConda } from './conda.js';
@@ -37,16 +35,12 @@ export async function createVenv(folder: string): Promise<string> {
 }
 
 /**
- * Mounts the installation where every user can read it, because the test cache may be in a home directory. The tier needs
- * `hasPrivateNetwork`, which makes the mount private to this process and its children.
+ * Copies the installation to a new folder, and resolves with the interpreter there. Tasks of other users need a copy,
+ * because the test cache may be in a home directory.
  */
-export async function mountPython(): Promise<{ readonly python: string; readonly unmount: () => void }> {
+export async function copyPython(folder: string): Promise<string> {
   const prefix = dirname(dirname(await installPython()));
-  const target = mkdtempSync(join(tmpdir(), 'mesoctl-python-'));
-  execFileSync('mount', ['--bind', '-o', 'ro', prefix, target]);
-  const unmount = () => {
-    execFileSync('umount', ['--lazy', target]);
-    rmdirSync(target);
-  };
-  return { python: join(target, 'bin/python3'), unmount };
+  mkdirSync(folder);
+  await execa('cp', ['-a', join(prefix, 'bin'), join(prefix, 'lib'), folder]);
+  return join(folder, 'bin/python3');
 }

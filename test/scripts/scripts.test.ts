@@ -8,7 +8,7 @@ import { waitForScheduler } from '../e2e/services-fixture.js';
 import { type Cluster, type DaemonOptions, startCluster, untilAgentsActive } from '../harness/cluster.mjs';
 import { isLong } from '../harness/long.js';
 import { mesoctlPath, projectRoot } from '../harness/process.mjs';
-import { mountPython } from '../harness/python.js';
+import { copyPython } from '../harness/python.js';
 import { BUILD_TIMEOUT_MS, checkOutRelease, RELEASE_0_2_SECRETS, RELEASES, type Release } from '../upgrade/released.js';
 import { install } from './install-programs.js';
 
@@ -60,7 +60,7 @@ function testScripts(scripts: readonly Script[], release?: Release): void {
   const hasServices = release?.hasServices ?? true;
   let binPath: string;
   let programs: Awaited<ReturnType<typeof install>>;
-  let mount: Awaited<ReturnType<typeof mountPython>>;
+  let python: string;
   let shared: Cluster;
   let registry: DockerRegistry;
   let directoryCount = 0;
@@ -91,7 +91,7 @@ function testScripts(scripts: readonly Script[], release?: Release): void {
     const cwd = join(shared.scratchDir, `${name}-${++directoryCount}`);
     mkdirSync(cwd);
     const PATH = [join(shared.scratchDir, 'bin'), process.env.PATH].join(':');
-    const env = { PATH, HOME: cwd, LIBRARY, REGISTRY, PYTHON: mount.python, ...programs.variables, ...variables };
+    const env = { PATH, HOME: cwd, LIBRARY, REGISTRY, PYTHON: python, ...programs.variables, ...variables };
     // Unlike the option of execa, timeout(1) also stops the script's children.
     const command = [String(SCRIPT_TIMEOUT_SECS), 'bash', ...args];
     const options = { cwd, env, extendEnv: false, stdin: 'ignore', all: true, reject: false } as const;
@@ -128,10 +128,10 @@ function testScripts(scripts: readonly Script[], release?: Release): void {
       throw new Error('The scripts use default ports and need a private network. Run: npm run test:system -- scripts');
     binPath = release === undefined ? mesoctlPath : (await checkOutRelease(release)).binPath;
     programs = await install();
-    mount = await mountPython();
     shared = await startOpenCluster({ port: 5050 }, 31_000, 500);
     // Apps and jobs without an image run as the user nobody.
     chmodSync(shared.scratchDir, 0o755);
+    python = await copyPython(join(shared.scratchDir, 'python'));
     mkdirSync(join(shared.scratchDir, 'bin'));
     symlinkSync(binPath, join(shared.scratchDir, 'bin/mesoctl'));
     symlinkSync(programs.traefik, join(shared.scratchDir, 'bin/traefik'));
@@ -142,7 +142,6 @@ function testScripts(scripts: readonly Script[], release?: Release): void {
   afterAll(async () => {
     await registry?.stop();
     await shared?.stop();
-    mount?.unmount();
   });
 
   for (const [index, script] of scripts.entries()) it.concurrent(titleOf(script), () => runScript(script, index));
