@@ -92,7 +92,7 @@ export const SYSTEM_TIERS = [
     name: 'clients',
     summary: 'the Python, Java and C++ libraries are linted, tested, installed and run against a secured cluster',
     needs: [
-      ...['root', 'iproute2', 'openssl', 'micromamba', 'default-jdk-headless', 'maven'],
+      ...['root', 'iproute2', 'openssl', 'micromamba', 'jdk', 'maven'],
       ...['gcc', 'cmake', 'libcurl4-openssl-dev', 'nlohmann-json3-dev', 'libgtest-dev'],
       ...['clang-tidy-22', 'clang-format-22'],
     ],
@@ -103,8 +103,9 @@ export const SYSTEM_TIERS = [
     summary: 'Spark, Dask, Open MPI and Snakemake, as published, run on a secured cluster of two agents',
     needs: [
       ...['root', 'iproute2', 'nftables', 'busybox-static', 'dnsmasq-base', 'openssl', 'python3-venv'],
-      ...['micromamba', 'openmpi-bin', 'libopenmpi-dev', 'mpich', 'libmpich-dev', 'default-jdk-headless', 'maven'],
+      ...['micromamba', 'openmpi-bin', 'libopenmpi-dev', 'mpich', 'libmpich-dev', 'jdk', 'maven'],
     ],
+    longNeeds: ['default-jdk-headless'],
     installers: ['dask', 'openmpi', 'snakemake', 'spark'].map((name) => `engines/install-${name}.ts`),
     hasLongForm: true,
     hasPrivateNetwork: true,
@@ -293,7 +294,7 @@ export const SYSTEM_TIERS = [
     summary: "scripts that follow each release's manual still have the same outcomes",
     needs: [
       ...['root', 'iproute2', 'nftables', 'busybox-static', 'docker-registry', 'restic', 'curl', 'jq', 'shellcheck'],
-      ...['git-history', 'micromamba', 'python3-venv', 'openmpi-bin', 'libopenmpi-dev', 'default-jdk-headless'],
+      ...['git-history', 'micromamba', 'python3-venv', 'openmpi-bin', 'libopenmpi-dev', 'jdk'],
     ],
     installers: ['scripts/install-programs.ts'],
     hasLongForm: true,
@@ -352,7 +353,7 @@ export const SYSTEM_TIERS = [
     summary: 'the files of a release are built, installed and used',
     needs: [
       ...['root', 'iproute2', 'mmdebstrap', 'micromamba', 'git-history', 'postgresql', 'busybox-static'],
-      ...['python3-venv', 'default-jdk-headless', 'maven'],
+      ...['python3-venv', 'jdk', 'maven'],
     ],
     longNeeds: [...GUEST, 'lintian', 'qemu-user-static', 'g++-aarch64-linux-gnu'],
     hasLongForm: true,

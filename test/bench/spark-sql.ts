@@ -7,7 +7,7 @@
  * loopback, with an executor of one core and 1 GB on each. Both use spark.authenticate, and the JVM flags of the tests.
  * The daemons of both are started beforehand. The query starts when both executors have registered.
  *
- * Requires root, a JDK, Maven and micromamba. The first run downloads PySpark.
+ * Requires root, JDK 25, Maven 3.10 and micromamba. The first run downloads PySpark.
  */
 import assert from 'node:assert/strict';
 import { randomUUID } from 'node:crypto';

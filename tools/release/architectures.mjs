@@ -12,7 +12,7 @@ const CROSS_PACKAGES = {
   arm64: 'gcc-aarch64-linux-gnu libc6-dev-arm64-cross',
 };
 
-/** Reports all missing build tools together, before the build starts. */
+/** Reports all missing Debian packages together, before the build starts. */
 export function requireTools(architectures, kinds) {
   if (process.platform !== 'linux' || !Object.hasOwn(ARCHITECTURES, process.arch))
     throw new ReleaseError('building a release requires Debian on x64 or arm64');
@@ -21,7 +21,7 @@ export function requireTools(architectures, kinds) {
     ['gzip', 'gzip'],
   ]);
   if (kinds.includes('deb')) packagesOf.set('dpkg-deb', 'dpkg');
-  if (kinds.includes('libraries')) packagesOf.set('python3', 'python3-venv').set('mvn', 'maven default-jdk-headless');
+  if (kinds.includes('libraries')) packagesOf.set('python3', 'python3-venv');
   for (const name of architectures)
     packagesOf.set(ARCHITECTURES[name].compiler, name === process.arch ? 'gcc libc6-dev' : CROSS_PACKAGES[name]);
   const missing = [...packagesOf].filter(([program]) => spawnSync(program, ['--version']).status !== 0);
@@ -29,4 +29,7 @@ export function requireTools(architectures, kinds) {
     throw new ReleaseError(
       `required build tools are missing. Run: apt-get install ${missing.map(([, packages]) => packages).join(' ')}`,
     );
+  // Debian's packages are too old. The POMs check the versions.
+  if (kinds.includes('libraries') && spawnSync('mvn', ['--version']).status !== 0)
+    throw new ReleaseError('cannot run mvn to build the jars. Put JDK 25 and Maven 3.10 on the PATH');
 }

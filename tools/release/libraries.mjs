@@ -30,7 +30,9 @@ async function makeJars(job, project) {
   const tree = copySources(job, project, 'pom.xml', (text) => text.replace(/(?<=<version>)[^<]+/, job.version));
   // The build is too short to gain from the optimizing compiler.
   const env = { MAVEN_OPTS: `-XX:TieredStopAtLevel=1 ${process.env.MAVEN_OPTS ?? ''}` };
-  await run('sh', ['-c', 'mvn --batch-mode --quiet -Dmaven.test.skip package >&2'], { cwd: tree, env });
+  // The prefix filter would contact each repository that the POM of a dependency names, in addition to Maven Central.
+  const flags = '--batch-mode --quiet -Daether.remoteRepositoryFilter.prefixes=false';
+  await run('sh', ['-c', `mvn ${flags} -Dmaven.test.skip package >&2`], { cwd: tree, env });
   const target = join(tree, 'target');
   for (const name of readdirSync(target)) if (name.endsWith('.jar')) copy(join(target, name), join(job.out, name));
 }

@@ -18,7 +18,7 @@ const PACKAGES = {
   'containernetworking-plugins': '/usr/lib/cni/bridge',
   cpio: 'cpio',
   curl: 'curl',
-  // Any JDK provides `javac`, but the server images need this link.
+  // The server images and older versions of Spark use Debian's JDK, whichever JDK is on the PATH.
   'default-jdk-headless': '/usr/lib/jvm/default-java/bin/javac',
   'dnsmasq-base': 'dnsmasq',
   pebble: 'pebble',
@@ -48,7 +48,6 @@ const PACKAGES = {
   lintian: 'lintian',
   lxc: 'lxc-start',
   mandoc: 'mandoc',
-  maven: 'mvn',
   mmdebstrap: 'mmdebstrap',
   mpich: 'mpiexec.hydra',
   nbdkit: 'nbdkit',
@@ -96,6 +95,14 @@ const OTHERS = {
     isMet: () => isInstalled('micromamba'),
     remedy: 'put micromamba on the PATH (it installs other versions of Node)',
   },
+  jdk: {
+    isMet: () => hasJavaTool('javac', '25'),
+    remedy: 'put JDK 25 or later on the PATH',
+  },
+  maven: {
+    isMet: () => hasJavaTool('mvn', '3.10'),
+    remedy: 'put Maven 3.10 or later on the PATH',
+  },
   'git-history': {
     isMet: () => gitOutput('rev-parse', '--is-shallow-repository') === 'false',
     remedy: 'run it in a git clone with the whole history (git fetch --unshallow)',
@@ -115,6 +122,13 @@ function hasVersion([program, ...args], major, minor) {
 function gitOutput(...args) {
   const { status, stdout } = spawnSync('git', args, { cwd: import.meta.dirname, encoding: 'utf8' });
   return status === 0 ? stdout.trim() : undefined;
+}
+
+/** Returns whether `javac` or `mvn` is on the PATH, in the version `minimum` or a later one. */
+function hasJavaTool(program, minimum) {
+  const { stdout } = spawnSync(program, ['--version'], { encoding: 'utf8' });
+  const version = stdout?.match(/(?<=javac |Maven )[\d.]+/)?.[0];
+  return version !== undefined && version.localeCompare(minimum, 'en', { numeric: true }) >= 0;
 }
 
 function isInstalled(programOrPath) {
