@@ -132,13 +132,8 @@ public final class Crawler {
         var http = HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1).build();
         try (var executor = ExecutorDriver.connect()) {
             for (var event : executor) {
-                if (event instanceof ExecutorEvent.Launch launch) {
-                    var thread = new Thread(() -> fetch(http, launch.task()));
-                    thread.setDaemon(true);
-                    thread.start();
-                } else if (event instanceof ExecutorEvent.Kill kill) {
-                    kill.task().killed();
-                }
+                if (event instanceof ExecutorEvent.Launch(var task)) Thread.startVirtualThread(() -> fetch(http, task));
+                if (event instanceof ExecutorEvent.Kill(var task)) task.killed();
             }
         }
     }

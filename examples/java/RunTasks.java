@@ -12,7 +12,7 @@ public final class RunTasks {
     private static final int COUNT = 100;
 
     /** Runs the tasks on the cluster that the mesoctl command uses. */
-    public static void main(String[] args) {
+    void main() {
         var waiting = new ArrayDeque<>(IntStream.range(0, COUNT).boxed().toList());
         var active = new HashMap<String, Integer>();
         try (var client = Client.connect();

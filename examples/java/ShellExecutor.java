@@ -9,21 +9,21 @@ import mesoctl.ExecutorTask;
 public final class ShellExecutor {
     private static final ConcurrentHashMap<ExecutorTask, Process> CHILDREN = new ConcurrentHashMap<>();
 
-    /** Serves the agent that has started this process. */
-    public static void main(String[] args) throws IOException {
+    void main() throws IOException {
         try (var executor = ExecutorDriver.connect()) {
             for (var event : executor) {
-                if (event instanceof ExecutorEvent.Launch launch) {
-                    var task = launch.task();
-                    // The command goes through stdin, because the JVM recodes arguments for its locale.
-                    var shell = new ProcessBuilder("sh", "-c", "eval \"$(cat)\"");
-                    CHILDREN.put(task, shell.redirectError(Redirect.INHERIT).start());
-                    new Thread(() -> report(task, CHILDREN.get(task))).start();
-                } else if (event instanceof ExecutorEvent.Kill kill) {
-                    kill.task().killed();
-                    CHILDREN.computeIfPresent(kill.task(), (task, child) -> child.destroyForcibly());
-                } else if (event instanceof ExecutorEvent.SchedulerMessage message) {
-                    executor.message(message.data());
+                switch (event) {
+                    case ExecutorEvent.Launch(var task) -> {
+                        // The command goes through stdin, because the JVM recodes arguments for its locale.
+                        var shell = new ProcessBuilder("sh", "-c", "eval \"$(cat)\"");
+                        CHILDREN.put(task, shell.redirectError(Redirect.INHERIT).start());
+                        new Thread(() -> report(task, CHILDREN.get(task))).start();
+                    }
+                    case ExecutorEvent.Kill(var task) -> {
+                        task.killed();
+                        CHILDREN.computeIfPresent(task, (_, child) -> child.destroyForcibly());
+                    }
+                    case ExecutorEvent.SchedulerMessage(var data) -> executor.message(data);
                 }
             }
         }

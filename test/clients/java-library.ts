@@ -3,6 +3,7 @@ import { cpSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { execa } from 'execa';
 import { TEST_CACHE } from '../harness/conda.js';
+import { DEPENDENCY_PLUGIN, MAVEN_FLAGS } from '../harness/maven.js';
 import { projectRoot } from '../harness/process.mjs';
 import { buildOnce } from './build-once.js';
 import { BUILD_TIMEOUT_MS, type Programs } from './libraries.js';
@@ -10,7 +11,6 @@ import { BUILD_TIMEOUT_MS, type Programs } from './libraries.js';
 /** These save CPU time in short-lived JVMs. */
 export const JVM_FLAGS = ['-XX:TieredStopAtLevel=1', '-XX:+UseSerialGC', '-Xshare:auto'];
 const PROGRAMS = ['clients/java/src/test/java/conformance', 'examples/java'];
-const COPY_DEPENDENCIES = 'org.apache.maven.plugins:maven-dependency-plugin:3.11.0:copy-dependencies';
 const IMPORT = /^import .*/gm;
 const SNIPPET_IMPORTS = ['java.nio.file', 'java.time', 'java.util', 'mesoctl', 'mesoctl.generated.Types'];
 
@@ -22,7 +22,7 @@ export async function maven(cwd: string, ...args: string[]): Promise<string> {
     env: { MAVEN_OPTS: [process.env.MAVEN_OPTS, ...JVM_FLAGS].join(' ') },
     timeout: BUILD_TIMEOUT_MS,
   };
-  return (await execa('mvn', ['--batch-mode', '--no-transfer-progress', repository, ...args], options)).stdout;
+  return (await execa('mvn', [...MAVEN_FLAGS, '--no-transfer-progress', repository, ...args], options)).stdout;
 }
 
 function readmeBlocks(language: string): string[] {
@@ -62,7 +62,7 @@ export async function build() {
     const { library, project } = foldersIn(root);
     await maven(library, 'install', '-Dmaven.test.skip');
     writeProject(project, readFileSync(join(library, 'pom.xml'), 'utf8'));
-    await maven(project, 'compile', COPY_DEPENDENCIES, '-DoutputDirectory=lib');
+    await maven(project, 'compile', `${DEPENDENCY_PLUGIN}:copy-dependencies`, '-DoutputDirectory=lib');
   });
   const { library, project } = foldersIn(directory);
   const commandOf = (main: string) => ['java', ...JVM_FLAGS, '-cp', `${project}/target/classes:${project}/lib/*`, main];

@@ -27,9 +27,7 @@ beforeAll(async () => {
 
 test('the formatter, Checkstyle and the unit tests pass', async () => {
   const goals = ['spotless:check', 'checkstyle:check', 'compiler:testCompile', 'surefire:test'];
-  // With two processors, Java 17 bypasses the common pool, which one test occupies.
-  const flags = [...JVM_FLAGS, '-XX:ActiveProcessorCount=3'];
-  const output = await maven(built.library, ...goals, `-DargLine=${flags.join(' ')}`);
+  const output = await maven(built.library, ...goals, `-DargLine=${JVM_FLAGS.join(' ')}`);
   expect(output).toMatch(/Spotless\.Java is keeping [1-9]\d+ files clean/);
   expect(output).toMatch(/Tests run: [1-9]\d+, Failures: 0, Errors: 0, Skipped: 0$/m);
 });

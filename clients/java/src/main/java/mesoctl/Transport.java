@@ -186,7 +186,7 @@ final class Transport {
         if (isClosed) throw new IllegalStateException("the client is closed");
     }
 
-    /** Releases the HTTP client, which in Java 17 closes its idle connections once it is garbage collected. */
+    /** Releases the HTTP client, which closes its idle connections once it is garbage collected. */
     synchronized void close() {
         isClosed = true;
         http = null;

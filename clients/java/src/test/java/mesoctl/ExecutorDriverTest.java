@@ -1,6 +1,7 @@
 package mesoctl;
 
 import static mesoctl.FakeServer.json;
+import static mesoctl.FakeServer.runInThread;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertInstanceOf;
@@ -13,7 +14,6 @@ import java.time.Duration;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import mesoctl.ExecutorEvent.Kill;
@@ -48,7 +48,7 @@ class ExecutorDriverTest {
         connect("2.5mins", "0ns");
         acknowledge(sends(launch("done")::running));
         var task = launch("t");
-        var sent = CompletableFuture.runAsync(task::running);
+        var sent = runInThread(task::running);
         var lost = agent.expect("UPDATE").drop();
         sent.get();
         var attempt = agent.expect("SUBSCRIBE");
@@ -100,7 +100,7 @@ class ExecutorDriverTest {
         assertFalse(executor.iterator().hasNext());
         assertTrue(executor.hasEnded());
 
-        var closed = CompletableFuture.runAsync(executor::close);
+        var closed = runInThread(executor::close);
         assertThrows(TimeoutException.class, () -> closed.get(100, TimeUnit.MILLISECONDS));
         var update = sends(task::killed);
         stream.emit("{'type':'HEARTBEAT'}");
@@ -151,7 +151,7 @@ class ExecutorDriverTest {
     }
 
     private JsonNode sends(Runnable report) throws Exception {
-        var sent = CompletableFuture.runAsync(report);
+        var sent = runInThread(report);
         var call = agent.expect("UPDATE").reply(202, "");
         sent.get();
         return call.body().at("/update/status");

@@ -107,6 +107,11 @@ final class FakeServer implements AutoCloseable {
         return CompletableFuture.supplyAsync(work, task -> new Thread(task).start());
     }
 
+    /** Runs a blocking call in a new thread, because the common pool may have only one. */
+    static CompletableFuture<Void> runInThread(Runnable work) {
+        return CompletableFuture.runAsync(work, task -> new Thread(task).start());
+    }
+
     static <T> T failureOf(Class<T> type, Future<?> result) {
         return assertInstanceOf(
                 type, assertThrows(ExecutionException.class, result::get).getCause());

@@ -1,6 +1,7 @@
 package mesoctl;
 
 import static mesoctl.FakeServer.json;
+import static mesoctl.FakeServer.runInThread;
 import static mesoctl.FakeServer.start;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
@@ -14,7 +15,6 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.concurrent.CompletableFuture;
 import mesoctl.SchedulerEvent.Disconnected;
 import mesoctl.SchedulerEvent.OperationUpdate;
 import mesoctl.SchedulerEvent.Subscribed;
@@ -99,12 +99,12 @@ class SchedulerTest {
     @Test
     void sendsQueuedLaunchesBeforeAKillAndOnClose() throws Exception {
         launch(offer("first"), "a");
-        var killed = CompletableFuture.runAsync(() -> scheduler.kill("a"));
+        var killed = runInThread(() -> scheduler.kill("a"));
         master.expect("ACCEPT").reply(202, "");
         master.expect("KILL").reply(202, "");
         killed.get();
         launch(offer("second"), "b");
-        var closed = CompletableFuture.runAsync(scheduler::close);
+        var closed = runInThread(scheduler::close);
         master.expect("ACCEPT").reply(202, "");
         closed.get();
     }
@@ -153,7 +153,7 @@ class SchedulerTest {
     @Test
     void repeatsAKillAtTheSuccessorOfAFrozenLeader() throws Exception {
         other.fixed.put("RECONCILE", "");
-        var killed = CompletableFuture.runAsync(() -> scheduler.kill("a"));
+        var killed = runInThread(() -> scheduler.kill("a"));
         master.expect("KILL");
         other.fixed.put("/leader", "{'self':true,'leader':{'id':'successor'}}");
         acceptSubscription(other, 600);
@@ -182,7 +182,7 @@ class SchedulerTest {
         assertEquals(0, Double.parseDouble(pollSends("ACCEPT").at(seconds)));
         var offer = offer("second");
         launch(offer, "b");
-        var declined = CompletableFuture.runAsync(() -> offer.decline(Duration.ofSeconds(9)));
+        var declined = runInThread(() -> offer.decline(Duration.ofSeconds(9)));
         var call = master.expect("ACCEPT").reply(202, "");
         declined.get();
         assertEquals(9, Double.parseDouble(call.at(seconds)));
@@ -211,7 +211,7 @@ class SchedulerTest {
     @Test
     void aRejectedResubscriptionConfirmsALostTeardownAndEndsTheIteration() throws Exception {
         var hasNext = start(scheduler.iterator()::hasNext);
-        var done = CompletableFuture.runAsync(scheduler::teardown);
+        var done = runInThread(scheduler::teardown);
         master.expect("TEARDOWN").drop();
         master.expect("SUBSCRIBE").begin(200).emit("{'type':'ERROR','error':{'message':'removed'}}");
         done.get();
@@ -221,7 +221,7 @@ class SchedulerTest {
     @Test
     void withholdsAReconciledEndUntilTheRealUpdateOrTheLossArrives() throws Exception {
         var reason = ",'reason':'REASON_RECONCILIATION'";
-        var requested = CompletableFuture.runAsync(() -> scheduler.reconcile("a", "b"));
+        var requested = runInThread(() -> scheduler.reconcile("a", "b"));
         master.expect("RECONCILE").reply(202, "");
         requested.get();
         emitUpdate("a", "'state':'TASK_FINISHED'" + reason);

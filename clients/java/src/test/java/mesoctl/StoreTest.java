@@ -2,13 +2,13 @@ package mesoctl;
 
 import static mesoctl.FakeServer.failureOf;
 import static mesoctl.FakeServer.json;
+import static mesoctl.FakeServer.runInThread;
 import static mesoctl.FakeServer.start;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 
 import java.time.Duration;
 import java.util.List;
-import java.util.concurrent.CompletableFuture;
 import mesoctl.generated.Mesos.FrameworkInfo;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Test;
@@ -46,9 +46,9 @@ class StoreTest {
         var stream = master.expect("SUBSCRIBE").begin(200, "Mesos-Stream-Id", "s");
         assertEquals("n/l/7", stream.header("Mesoctl-Lease"));
         stream.emit("{'type':'SUBSCRIBED','subscribed':{'framework_id':{'value':'f'}}}");
-        CompletableFuture.runAsync(scheduler::revive);
+        runInThread(scheduler::revive);
         assertEquals("n/l/7", master.expect("REVIVE").reply(202, "").header("Mesoctl-Lease"));
-        CompletableFuture.runAsync(lease::close);
+        runInThread(lease::close);
         assertEquals("7", master.expect("LEASE_RELEASE").at("/lease_release/token"));
         assertThrows(MesoctlException.Conflict.class, () -> scheduler.poll(Duration.ZERO));
     }
