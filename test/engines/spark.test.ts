@@ -90,6 +90,7 @@ describe.each(TESTED_VERSIONS)('PySpark %s in an image, with dynamic allocation'
       'spark.mesoctl.volumes': { ...imageKeys.volumes, [sharedDir]: { host: sharedDir } },
       'spark.mesoctl.unique': 'hostname',
       'spark.executorEnv.SPARK_HOME': spark.home,
+      'spark.executorEnv.JAVA_HOME': spark.javaHome,
       'spark.dynamicAllocation.enabled': true,
       'spark.dynamicAllocation.executorIdleTimeout': '3s',
       'spark.dynamicAllocation.shuffleTracking.timeout': '3s',
