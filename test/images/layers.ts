@@ -1,6 +1,7 @@
 /** Builds the layers of this tier's images, as uncompressed tar archives. */
 import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
+import { machine } from 'node:os';
 import { join, normalize } from 'node:path';
 import { type TarEntry, tar } from '../unit/fetcher/archives.js';
 
@@ -45,9 +46,18 @@ export interface InstalledFiles {
   readonly exclude?: readonly string[];
 }
 
+/**
+ * Returns the loader and the libraries that the binaries need. Debian's directory is searched first, because this machine's
+ * ld.so.cache may prefer another compiler's libstdc++, which the loader would not find in a root without that cache.
+ */
+export function findSharedLibraries(binaries: readonly string[]): string[] {
+  const env = { ...process.env, LD_LIBRARY_PATH: `/lib/${machine()}-linux-gnu` };
+  return execFileSync('ldd', binaries, { encoding: 'utf8', env }).match(/\/\S+(?= \(0x)/g) ?? [];
+}
+
 /** Symbolic links are replaced by their targets, which often lie outside the listed paths. */
 export function installedLayer({ binaries, data = [], exclude = [] }: InstalledFiles): Buffer {
-  const linked = execFileSync('ldd', binaries, { encoding: 'utf8' }).match(/\/\S+(?= \(0x)/g) ?? [];
+  const linked = findSharedLibraries(binaries);
   // Docker refuses a layer that has a path twice.
   const others = [...binaries, ...linked.map(normalize)].filter(
     (path) => !data.some((one) => path.startsWith(`${one}/`)),

@@ -14,14 +14,11 @@ import { join } from 'node:path';
 import { execa } from 'execa';
 import { test } from 'vitest';
 import { cleanEnvironment } from '../harness/cluster.mjs';
+import { findSharedLibraries } from '../images/layers.js';
 import { checkFullScreenTop } from './full-screen-top.js';
 import type { Release } from './make.js';
 
 const NOBODY = 65_534;
-
-async function librariesOf(program: string): Promise<readonly string[]> {
-  return (await execa('ldd', [program])).stdout.match(/\/\S+(?= \(0x)/g) ?? [];
-}
 
 export function declareSingleExecutableTests(scratch: string, release: () => Release): void {
   const file = () => release().file(`-linux-${process.arch}`);
@@ -37,7 +34,7 @@ export function declareSingleExecutableTests(scratch: string, release: () => Rel
 
   test('runs a task in a root directory that has only its libraries and echo', async ({ annotate }) => {
     const root = mkdtempSync(join(scratch, 'root-'));
-    const libraries = new Set([...(await librariesOf(file())), ...(await librariesOf('/bin/echo'))]);
+    const libraries = new Set(findSharedLibraries([file(), '/bin/echo']));
     for (const path of [...libraries, '/bin/echo']) cpSync(path, join(root, path), { dereference: true });
     copyFileSync(file(), join(root, 'mesoctl'));
     for (const name of ['proc', 'dev', 'tmp']) mkdirSync(join(root, name));
