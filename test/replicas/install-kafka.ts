@@ -4,15 +4,16 @@ import { join } from 'node:path';
 import { execa } from 'execa';
 import { TEST_CACHE } from '../harness/conda.js';
 import { isLong } from '../harness/long.js';
+import { DEPENDENCY_PLUGIN, MAVEN_FLAGS } from '../harness/maven.js';
 import { busyboxLayer, installedLayer, symlink } from '../images/layers.js';
 import { tar } from '../unit/fetcher/archives.js';
 
-export const KAFKA_JARS = join(TEST_CACHE, 'kafka-3.9.1');
+export const KAFKA_JARS = join(TEST_CACHE, 'kafka-4.4.0');
 
 /** $1 is the directory and $2 the POM. The marker is written last, so an interrupted download is repeated. */
 const INSTALL = `[ ! -e "$1/.installed" ] || exit 0
 rm -rf "$1"
-mvn --batch-mode --quiet --file "$2" org.apache.maven.plugins:maven-dependency-plugin:3.6.1:copy-dependencies \\
+mvn ${MAVEN_FLAGS.join(' ')} --quiet --file "$2" ${DEPENDENCY_PLUGIN}:copy-dependencies \\
   -DoutputDirectory="$1"
 touch "$1/.installed"`;
 

@@ -7,9 +7,10 @@
     <dependency>
       <groupId>org.apache.kafka</groupId>
       <artifactId>kafka_2.13</artifactId>
-      <version>3.9.1</version>
+      <version>4.4.0</version>
     </dependency>
     <dependency>
+      <!-- The version of slf4j-api that Kafka uses. -->
       <groupId>org.slf4j</groupId>
       <artifactId>slf4j-simple</artifactId>
       <version>1.7.36</version>
