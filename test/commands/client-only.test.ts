@@ -3,7 +3,7 @@
  * that need more fail with a clear error.
  */
 import { execFile, spawnSync } from 'node:child_process';
-import { cpSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
@@ -213,18 +213,12 @@ describe('commands that a client-only installation cannot run', () => {
     const modules = join(root, 'node_modules');
     afterEach(() => rmSync(modules, { recursive: true, force: true }));
 
-    function install(filter: (path: string) => boolean = () => true): void {
-      mkdirSync(modules);
-      for (const name of ['better-sqlite3', 'bindings', 'file-uri-to-path'])
-        cpSync(join(projectRoot, 'node_modules', name), join(modules, name), {
-          recursive: true,
-          dereference: true,
-          filter: (path) => !/\/better-sqlite3\/(deps|build\/Release\/obj)/.test(path) && filter(path),
-        });
-    }
-
     it('reports that the addon is not built, and suggests npm rebuild', async () => {
-      install((path) => !path.endsWith('.node'));
+      cpSync(join(projectRoot, 'node_modules/better-sqlite3'), join(modules, 'better-sqlite3'), {
+        recursive: true,
+        dereference: true,
+        filter: (path) => !/\/better-sqlite3\/deps|\.node$/.test(path),
+      });
       expectRefusal(await run([...LINUX, program, ...MASTER]), 78, /is not built for linux.*\nTry: npm rebuild/);
     });
   });

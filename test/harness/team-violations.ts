@@ -4,6 +4,14 @@ import type * as mesos from '../../src/wire/gen/mesos.js';
 
 export type Program = Pick<mesos.TaskInfo, 'command' | 'container'>;
 
+const CSI_VOLUME: mesos.Volume_Source_CSIVolume = {
+  plugin_name: 'absent',
+  static_provisioning: {
+    volume_id: 'v',
+    volume_capability: { mount: {}, access_mode: { mode: 'SINGLE_NODE_WRITER' } },
+  },
+};
+
 /** None of these paths and drivers exists, so a launch that is wrongly allowed reaches nothing. */
 export const TEAM_GRANTS: TeamPolicy = {
   networks: ['bridge'],
@@ -65,7 +73,7 @@ export const VIOLATIONS: readonly (readonly [key: string, program: Program])[] =
   ['rlimit_info', allowedProgram({ rlimit_info: { rlimits: [{ type: 'RLMT_RTPRIO' }] } })],
   ['ip_addresses', onBridge({ ip_addresses: [{ ip_address: '192.0.2.9' }] })],
   ['groups', onBridge({ groups: ['blog'] })],
-  ['csi_volume', withVolume({ source: { type: 'CSI_VOLUME', csi_volume: { plugin_name: 'absent' } } })],
+  ['csi_volume', withVolume({ source: { type: 'CSI_VOLUME', csi_volume: CSI_VOLUME } })],
   [
     'mount_propagation',
     withVolume({
