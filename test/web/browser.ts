@@ -39,6 +39,9 @@ export function startBrowser(): Promise<Chromium> {
   return chromium.launch({ executablePath: findChromium(), args: FLAGS });
 }
 
+/** Chromium aborts its requests when the test's own agent adds or removes an interface. That is no error of the page. */
+const NETWORK_CHANGED = 'net::ERR_NETWORK_CHANGED';
+
 export type Browser = Pick<Chromium, 'newContext'>;
 
 /**
@@ -79,6 +82,7 @@ export async function visit(browser: Browser, url: string, options: BrowserConte
   const errors: string[] = [];
   const { host } = new URL(url);
   page.on('console', (message) => {
+    if (message.text() === `Failed to load resource: ${NETWORK_CHANGED}`) return;
     if (['error', 'warning'].includes(message.type())) errors.push(`console: ${message.text()}`);
   });
   await page.addInitScript(() =>
@@ -93,10 +97,9 @@ export async function visit(browser: Browser, url: string, options: BrowserConte
   });
   const messages: string[] = [];
   page.on('websocket', (socket) => socket.on('framereceived', ({ payload }) => messages.push(String(payload))));
-  // Chromium aborts its requests when the test's own agent adds or removes the interface of a container.
   const aborted = new Promise<'aborted'>((resolve) =>
     page.on('requestfailed', (request) => {
-      if (request.failure()?.errorText === 'net::ERR_NETWORK_CHANGED') resolve('aborted');
+      if (request.failure()?.errorText === NETWORK_CHANGED) resolve('aborted');
     }),
   );
   const loaded = page.goto(url).then(() =>
