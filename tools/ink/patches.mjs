@@ -3,13 +3,16 @@
 import { readFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 
+/** A large screen has a few hundred texts, and each cache retains up to twice its size. */
+const SMALLER_CACHE = ['maxSize: 4096', 'maxSize: 500'];
 const ROW_OUTPUT = JSON.stringify(join(import.meta.dirname, 'row-output.mjs'));
 const FAST_WIDTH = [`import widestLine from 'widest-line';`, `import { widestLine } from ${ROW_OUTPUT};`];
 
 /** Pairs of original and replacement text, by file in ink/build. */
 const PATCHES = {
-  'measure-text.js': [FAST_WIDTH],
+  'measure-text.js': [FAST_WIDTH, SMALLER_CACHE],
   'wrap-text.js': [
+    SMALLER_CACHE,
     // After a line that is exactly full, Ink would start the next one with the space between the words.
     ['hard: true,\n        });', String.raw`hard: true }).replaceAll(/\n (?=\S)/g, '\n');`],
   ],

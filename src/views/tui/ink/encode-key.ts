@@ -1,6 +1,6 @@
 /**
  * Encodes parsed keys for Ink in the kitty keyboard protocol, which is unambiguous. From a terminal's own bytes, Ink
- * would read Backspace as Delete, and a paste or a mouse report as key presses.
+ * would read a paste or a mouse report as key presses.
  */
 import { replaceControlChars } from '../../text/width.js';
 import type { Key } from '../ui.js';
@@ -19,7 +19,7 @@ const NAMED_KEYS: Readonly<Record<Extract<Key, { kind: 'named' }>['name'], strin
   delete: '3;1:1~',
   'page-up': '5;1:1~',
   'page-down': '6;1:1~',
-  backspace: '8u',
+  backspace: '127u',
   tab: '9u',
   'shift-tab': '9;2u',
   enter: '13u',
