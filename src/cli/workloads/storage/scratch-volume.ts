@@ -2,6 +2,7 @@
 import { MesoError } from '../../../base/error.js';
 import { pause } from '../../../base/system/pause.js';
 import { formatElapsedMs } from '../../../base/text/format.js';
+import { sh } from '../../../base/text/shell-word.js';
 import type { VolumeStorage } from '../../../services/api/volume-storage.js';
 import { TEST_APP } from '../../../services/records/storage-classes.js';
 import { type ServicesSession, send } from '../../shared/sessions/services-session.js';
@@ -40,7 +41,7 @@ export class ScratchVolume {
     return this.#deploy('create a volume').catch((error: unknown) => {
       if (!(error instanceof MesoError) || error.details.reason !== 'exists') throw error;
       const message = `cannot test storage class ${this.className}: the app ${NAME} exists. Wait for the test that is running, or delete the app of an interrupted one`;
-      throw new MesoError('REFUSED', message, { suggestions: [`mesoctl app delete ${NAME}`] });
+      throw new MesoError('REFUSED', message, { suggestions: [sh`mesoctl app delete ${NAME}`] });
     });
   }
 

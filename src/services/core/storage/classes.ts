@@ -6,6 +6,7 @@
  */
 
 import { formatCountWithNoun } from '../../../base/text/format.js';
+import { sh } from '../../../base/text/shell-word.js';
 import type { StorageClass } from '../../records/storage-classes.js';
 import { isDeepEqual } from '../../spec/configuration.js';
 import type { AppChangeResult, ServicesChange } from '../protocol/protocol.js';
@@ -73,7 +74,9 @@ function refuseFailover({ name, test }: StorageClass) {
     test === undefined
       ? 'no test of these settings has shown that the storage cuts off a machine that still writes. Store them with manual failover, and run'
       : 'in its last test, the storage did not cut off a machine that still wrote. Keep manual failover, or fix the storage and run';
-  return refuse(`cannot enable automatic failover for storage class ${name}: ${cause}: mesoctl storage test ${name}`);
+  return refuse(
+    `cannot enable automatic failover for storage class ${name}: ${cause}: ${sh`mesoctl storage test ${name}`}`,
+  );
 }
 
 function store(context: ServicesContext, storageClass: StorageClass, text: string, author: string | undefined) {
