@@ -13,6 +13,8 @@ chalk.level = 3;
 /** Is not a TTY, so that Ink writes no cursor sequences and registers no exit handler for the real terminal. */
 class FrameOutput extends EventEmitter {
   columns = 1;
+  /** Does not affect the layout. Without it, Ink would run `tput` for every frame. */
+  readonly rows = 1;
   frame = '';
 
   write(frame: string): void {
