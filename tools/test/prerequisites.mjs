@@ -96,11 +96,11 @@ const OTHERS = {
     remedy: 'put micromamba on the PATH (it installs other versions of Node)',
   },
   jdk: {
-    isMet: () => hasJavaTool('javac', '25'),
+    isMet: () => hasVersion(['javac', '--version'], 25, 0),
     remedy: 'put JDK 25 or later on the PATH',
   },
   maven: {
-    isMet: () => hasJavaTool('mvn', '3.10'),
+    isMet: () => hasVersion(['mvn', '--version'], 3, 10),
     remedy: 'put Maven 3.10 or later on the PATH',
   },
   'git-history': {
@@ -114,21 +114,14 @@ const OTHERS = {
 
 /** Returns whether the first version number that a command prints is at least `major`.`minor`. */
 function hasVersion([program, ...args], major, minor) {
-  const version = spawnSync(program, args, { encoding: 'utf8' }).stdout?.match(/(\d+)\.(\d+)/);
-  return Boolean(version) && (Number(version[1]) - major || Number(version[2]) - minor) >= 0;
+  const version = spawnSync(program, args, { encoding: 'utf8' }).stdout?.match(/\b(?:go)?(\d+)(?:\.(\d+))?\b/);
+  return Boolean(version) && (Number(version[1]) - major || Number(version[2] ?? 0) - minor) >= 0;
 }
 
 /** Returns the trimmed output of a git command in this checkout, or undefined if the command fails. */
 function gitOutput(...args) {
   const { status, stdout } = spawnSync('git', args, { cwd: import.meta.dirname, encoding: 'utf8' });
   return status === 0 ? stdout.trim() : undefined;
-}
-
-/** Returns whether `javac` or `mvn` is on the PATH, in the version `minimum` or a later one. */
-function hasJavaTool(program, minimum) {
-  const { stdout } = spawnSync(program, ['--version'], { encoding: 'utf8' });
-  const version = stdout?.match(/(?<=javac |Maven )[\d.]+/)?.[0];
-  return version !== undefined && version.localeCompare(minimum, 'en', { numeric: true }) >= 0;
 }
 
 function isInstalled(programOrPath) {
