@@ -61,13 +61,16 @@ export function handleProjectRequest(
     case 'stop':
     case 'start': {
       const missing = change.action === 'stop' ? undefined : findUncreatedService(context, project);
-      if (missing !== undefined)
-        return refuse(
-          `cannot ${change.action} ${change.name}: its first deployment has not created ${nameOf(missing)}. Deploy its file again: mesoctl project deploy`,
-        );
+      const gap = `its first deployment has not created ${nameOf(missing?.id ?? '')}. Deploy its file again: mesoctl project deploy`;
+      // Scripts can rely on this command once any release has succeeded, even a stop, so that case only gets a warning.
+      if (missing?.followsSuccess === false) return refuse(`cannot ${change.action} ${change.name}: ${gap}`);
       const spec = currentSpecOf(context.state, context.jobs, project);
       const applied = change.action === 'start' ? spec : withServices(spec, (one) => ({ ...one, deferred: undefined }));
-      return begin(change.action, { spec: applied, removed: [], isStopped: change.action === 'stop' || undefined });
+      const isStopped = change.action === 'stop' || undefined;
+      const result = begin(change.action, { spec: applied, removed: [], isStopped });
+      return missing && result.type === 'release'
+        ? { ...result, warnings: [`${change.name} is incomplete: ${gap}`] }
+        : result;
     }
     case 'promote':
       return promote(context, project[0]);
@@ -82,14 +85,14 @@ function refuse(message: string): AppChangeResult {
   return { type: 'refused', status: 409, message };
 }
 
-/** Returns the id of a service that is missing because the project's first deployment has not succeeded, if any. */
-function findUncreatedService({ jobs, state }: ServicesContext, project: Project): string | undefined {
-  const last = project.find(({ plan }) => plan.action === 'deploy');
-  if (last === undefined || last.state === 'succeeded') return undefined;
-  // A deployment that repeats a first one has no earlier services either.
-  if (Object.values(last.plan.before ?? {}).some((service) => service !== null)) return undefined;
+/** Returns a service that is missing because the project's first deployment has not succeeded, if any. */
+function findUncreatedService({ jobs, state }: ServicesContext, project: Project) {
+  const deployments = project.filter(({ plan }) => plan.action === 'deploy');
+  const [last] = deployments;
+  if (last === undefined || deployments.some((one) => one.state === 'succeeded')) return undefined;
   const ids = Object.values(last.plan.spec.services).map(({ spec }) => spec.id);
-  return ids.find((id) => deployedServiceOf(state, jobs, id) === undefined);
+  const id = ids.find((one) => deployedServiceOf(state, jobs, one) === undefined);
+  return id === undefined ? undefined : { id, followsSuccess: last.plan.before !== undefined };
 }
 
 function withServices(spec: ProjectSpec, convert: (service: ServiceSpec) => ServiceSpec): ProjectSpec {

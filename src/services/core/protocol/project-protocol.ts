@@ -38,7 +38,12 @@ export type ProjectChange = {
  * The release that the caller should wait for. `isNew` is false if the request created no release, for example because
  * it repeats the active one or changes nothing. The release of a dry run is not stored.
  */
-export type ProjectChangeResult = { readonly type: 'release'; readonly release: Release; readonly isNew: boolean };
+export type ProjectChangeResult = {
+  readonly type: 'release';
+  readonly release: Release;
+  readonly isNew: boolean;
+  readonly warnings?: readonly string[];
+};
 
 export type ProjectRecord =
   | { readonly kind: 'release'; readonly id: string; readonly release: Omit<Release, 'plan'> }

@@ -483,10 +483,25 @@ describe('the actions of a project', () => {
     expect(world.request({ action })).toMatchObject({ message: expect.stringContaining('has not created shop/web') });
   });
 
-  test('start is refused if a repeated first deployment has left out a service too', () => {
+  test.each(['start', 'restart'] as const)('%s only warns of that service after a stop and a new attempt', (action) => {
     const world = new ProjectSimulation();
-    for (const cmd of ['crash 1', 'crash 2']) world.release(shop([web(), migrate(cmd), db()]));
-    expect(world.request({ action: 'start' })).toMatchObject({ type: 'refused' });
+    world.release(shop([web(), migrate('crash 1'), db()]));
+    world.request({ action: 'stop' });
+    expect(world.finish()).toBe('succeeded');
+    world.release(shop([web(), migrate('crash 2'), db()]));
+    expect(world.request({ action })).toMatchObject({
+      type: 'release',
+      warnings: [expect.stringContaining('has not created shop/web')],
+    });
+  });
+
+  test('restart is accepted without a warning after a failed deployment that only added a service', () => {
+    const world = new ProjectSimulation();
+    world.release(shop([db()]));
+    world.release(shop([web(), migrate('crash 1'), db()]));
+    const result = world.request({ action: 'restart' });
+    expect(result).toMatchObject({ type: 'release' });
+    expect(result).not.toHaveProperty('warnings');
   });
 
   test('rollback goes beyond an automatic rollback only to a named release', () => {
