@@ -170,6 +170,14 @@ groups:
         annotations:
           summary: "Routes have lost their last ingress, {{ $labels.ingress }}: `mesoctl problem list` gives the cause."
 
+      - alert: MesoctlAppUnreachable
+        expr: max by (job, app, role) (mesoctl_services_app_problem{problem=~"ingress-blocked|certificate-invalid|route-removed"}) == 1
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "Visitors cannot reach {{ $labels.app }}, because of a port, a certificate or a removed route: `mesoctl problem list` gives the cause."
+
       # An app in a crash loop alternates between these problems, so one rule covers them all.
       - alert: MesoctlAppDegraded
         expr: max by (job, app, role) (mesoctl_services_app_problem{problem=~"down|failing|degraded|restarted"}) == 1

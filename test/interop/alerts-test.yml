@@ -277,6 +277,14 @@ tests:
         values: "1x30"
       - series: 'mesoctl_services_app_problem{job="s", instance="a", app="/blog/db", role="*", problem="volume-abandoned"}'
         values: "1x30"
+      - series: 'mesoctl_services_app_problem{job="s", instance="a", app="/blocked", role="*", problem="ingress-blocked"}'
+        values: "1x30"
+      - series: 'mesoctl_services_app_problem{job="s", instance="a", app="/untrusted", role="*", problem="certificate-invalid"}'
+        values: "1x30"
+      - series: 'mesoctl_services_app_problem{job="s", instance="a", app="/renamed", role="*", problem="route-removed"}'
+        values: "1x30"
+      - series: 'mesoctl_services_app_problem{job="s", instance="a", app="/quiet", role="*", problem="ingress-idle"}'
+        values: "1x30"
       - series: 'mesoctl_services_app_problem{job="s", instance="a", app="/api", role="*", problem="secret-unavailable"}'
         values: "1x30"
       - series: 'mesoctl_services_job_problem{job="s", instance="a", job_id="report", role="*", problem="secret-unavailable"}'
@@ -285,6 +293,7 @@ tests:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
         eval_time: 20m
         exp_samples:
+          - { labels: '{alertname="MesoctlAppUnreachable"}', value: 3 }
           - { labels: '{alertname="MesoctlBackupAfterLoss"}', value: 1 }
           - { labels: '{alertname="MesoctlBackupStale"}', value: 1 }
           - { labels: '{alertname="MesoctlDataLost"}', value: 2 }

@@ -200,7 +200,7 @@ export class ReleaseRunner {
       (running.length === 0 ? 0 : this.#stableForMs(active)) -
       now.monotonicMs +
       (progress.stableSinceMs ?? now.monotonicMs);
-    if (!isStable || leftMs >= 1 || this.#awaitsRequests(active, progress)) {
+    if (!isStable || leftMs >= 1 || this.#awaitRequests(active, progress)) {
       if (isStable && leftMs >= 1 && leftMs < REVIEW_INTERVAL_MS)
         context.after(leftMs, () => context.projectChanged(active.project));
       return active.state === 'stabilizing' ? active : { ...active, state: 'stabilizing' };
@@ -218,8 +218,11 @@ export class ReleaseRunner {
     );
   }
 
-  /** Whether further requests must decide about a service. Call it when the release would otherwise succeed. */
-  #awaitsRequests(release: Release, progress: Progress): boolean {
+  /**
+   * Starts each check's wait for a first answer, and returns whether further requests must decide about a service. Call it
+   * when the release would otherwise succeed.
+   */
+  #awaitRequests(release: Release, progress: Progress): boolean {
     const checks = this.#checksOf(release, progress);
     for (const check of checks) check.awaitAnswer(this.#context.now.monotonicMs);
     return checks.some((check) => isSuspect(this.#context, check));
