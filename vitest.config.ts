@@ -38,6 +38,8 @@ export default defineConfig({
     maxWorkers: Math.min(2 * availableParallelism() + 1, 16),
     // Without its stack, a warning cannot be traced to one of the many files that a worker runs.
     execArgv: [...V8_FLAGS, '--trace-warnings'],
+    // The plugins build src/ when an import is resolved. With cached imports, an unchanged test would run the previous source.
+    fsModuleCache: false,
     sequence: { sequencer: TierSequencer },
     env: { MESOCTL_SEED: String(testSeed()) },
     setupFiles: ['test/harness/setup.ts'],
