@@ -184,9 +184,9 @@ export function evacuateAgent(context: ServicesContext, agentId: string, action:
   context.volumes.storage.invalidate();
   if (action === 'move') stopMembers(context, agentId);
   const all = [...appsOnAgent(state, agentId)];
-  // A drain withdraws instances that have yet to move only when its deadline has expired.
-  const isMoving = (one: Instance) => one.isEvacuating && (isStoppable(one) || one.awaitedIngresses !== undefined);
-  const isOverdue = all.some(({ instances }) => instances.some(isMoving));
+  // A drain waits for these instances, so it withdraws while there are any only if its deadline has expired.
+  const isAwaited = (one: Instance) => (one.isEvacuating && isStoppable(one)) || one.awaitedIngresses !== undefined;
+  const isOverdue = all.some(({ instances }) => instances.some(isAwaited));
   for (const found of all) {
     const appEntry = state.appEntry(found.app.spec.id);
     if (appEntry === undefined || found.app.spec.hasMembers === true) continue;

@@ -97,6 +97,8 @@ function deployDueVersions(context: ServicesContext, appEntry: AppEntry): boolea
   const deployment = state.deployments.get(state.lockOf(id) ?? '');
   if (deployment !== undefined)
     return isStalledByOtherApps(context, id, deployment) && addDueSecretUpdate(context, appEntry, deployment.id);
+  // This is a new change, so the `--force` of an earlier one no longer applies.
+  appEntry.forcedAt = undefined;
   beginRestartDeployment(context, app, by);
   if (rollout !== undefined) storeApp(context, state.setApp({ ...appEntry.app, precedingRollout: rollout }));
   return true;
