@@ -62,7 +62,7 @@ export class IngressProber {
       if (probes === undefined) this.#watches.delete(id);
       else if (loss !== undefined) watch.forgetClosedPorts();
     }
-    const all = [...ingresses.byId.values()].filter(({ loss }) => loss === undefined);
+    const all = [...ingresses.byId.values()].filter(({ address, loss }) => loss === undefined && address !== undefined);
     const handshakes = Math.ceil(HANDSHAKES_PER_ROUND / all.length);
     const probeOne = async (ingress: KnownIngress) => {
       if (ingress.address === undefined) return;
@@ -173,7 +173,7 @@ class IngressWatch {
     else this.#dates.set(host, { ...route, ...validity, source: 'files' });
   }
 
-  /** The served dates count beside those that the ingress reports, which it lacks if the operator runs the proxy. */
+  /** The served dates are used in addition to those that the ingress reports, which it lacks if the operator runs the proxy. */
   #reportDates({ id, name }: KnownIngress): void {
     const report = { ingress: name, judgesReleases: false, samples: [], certificates: [...this.#dates.values()] };
     this.options.post({ kind: 'traffic', report, principal: `prober of ${id}` });

@@ -43,7 +43,10 @@ export class KnownIngresses {
 
   markConnected(announced: KnownIngress): void {
     const known = this.#byId.get(announced.id);
-    const ingress = { ...announced, probes: announced.loss === undefined ? known?.probes : withoutClosedPorts(known) };
+    // Without an address, no further probe could end a failure.
+    const probed = announced.address === undefined ? undefined : known;
+    const probes = announced.loss === undefined ? probed?.probes : withoutClosedPorts(probed);
+    const ingress = { ...announced, probes };
     if (!isDeepEqual(known, ingress)) this.#set(ingress.id, ingress);
   }
 

@@ -8,6 +8,7 @@ import { KnownIngresses } from '../../../../src/services/shell/known-ingresses.j
 import type { TermStore } from '../../../../src/services/shell/term-store.js';
 import type { AppSpec } from '../../../../src/services/spec/app-spec.js';
 import { DEFAULT_RELEASE_SETTINGS } from '../../../../src/services/spec/project-spec.js';
+import { ROLE } from '../reserving-cluster.js';
 import { app, ProjectSimulation, shop } from './project-simulation.js';
 
 const EDGE: KnownIngress = { id: '1', name: 'edge', httpPort: 80, listen: [], holdsRollouts: true };
@@ -193,6 +194,17 @@ test.each(['rejected', undefined] as const)('a takeover keeps --force if the sto
   expect(world.commands).toEqual(['serve new']);
 });
 
+test.each([
+  ['10.0.0.1', true],
+  [undefined, false],
+])('an ingress that reconnects from the address %s keeps its failed probes: %s', (address, isKept) => {
+  const { ingresses } = start(undefined, [{ ...EDGE, address: '10.0.0.1' }]);
+  const probes = { reachedPorts: [80], closedPorts: [{ port: 80, isRefused: true, since: 1 }], certificateFaults: [] };
+  for (const known of [...ingresses.byId.values()]) ingresses.setProbes(known, probes);
+  ingresses.markConnected({ ...EDGE, address });
+  expect(ingresses.byId.get(EDGE.id)?.probes).toEqual(isKept ? probes : undefined);
+});
+
 test('remembers a limited number of lost ingresses for an account', () => {
   const { ingresses } = start('stopped');
   for (let i = 0; i < 40; i++) {
@@ -272,6 +284,39 @@ describe('an ingress that acknowledges route tables', () => {
     expect(runsAfter(60)).toBe(isHeld);
     ingresses.forget(() => true);
     expect(runsAfter(6)).toBe(false);
+  });
+
+  test('once it is lost, does not keep the only instance of an app that stops first', () => {
+    const upgradeStrategy = { minimumHealthCapacity: 0, maximumOverCapacity: 0 };
+    const { ingresses, runsAfter, world } = begin((one) => one.world.deploy(version('new', { upgradeStrategy })));
+    expect(runsAfter(0)).toBe(true);
+    ingresses.markLost(EDGE.id, 'silent');
+    world.run(10);
+    expect(world.commands).toEqual(['serve new']);
+  });
+
+  test("is no longer awaited by an update's instance after the deadline of a drain", () => {
+    const { runsAfter, world } = begin(update);
+    world.tellOf('a1', { isDraining: true });
+    world.ask({ type: 'evacuate', agentId: 'a1', action: 'withdraw' });
+    expect(runsAfter(7)).toBe(false);
+  });
+
+  test('delays the update of a secret after a forced change, while another ingress is lost', () => {
+    const { world } = start('stopped', [
+      { ...EDGE, roles: ['ads'] },
+      { ...ACKING, id: '2', name: 'second' },
+    ]);
+    world.secrets.set('password', 'first');
+    world.secrets.setRoles('password', [ROLE]);
+    const secret = { env: { PASSWORD: { secret: 'it' } }, secrets: { it: { source: 'password' } } };
+    world.deploy(version('new', secret), { force: true });
+    expect(world.finish()).toBe('succeeded');
+    world.run(40);
+    const { taskIds } = world;
+    world.secrets.set('password', 'second');
+    world.run(25);
+    expect(world.taskIds).toEqual([...taskIds, expect.any(String)]);
   });
 
   test('does not delay a forced change, but delays a later drain', () => {
