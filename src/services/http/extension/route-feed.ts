@@ -64,11 +64,10 @@ export function routeFeedOf(services: ActiveScheduler): RouteFeed {
   return getOrInsert(feeds, services, () => new RouteFeed(services));
 }
 
-/** Yields the routes of one app at a time, as `report` describes them. */
+/** Yields the routes of one app at a time, with the problems that may notify its role. */
 export function* readRoutes(services: ActiveScheduler): Generator<RoutesReport['routes']> {
-  const everything = { seesAll: true, maySee: () => true };
   for (const { spec } of services.view.apps.values())
-    if (spec.routes !== undefined) yield routeFeedOf(services).report(everything, spec.id).routes;
+    if (spec.routes !== undefined) yield routeFeedOf(services).diagnose(spec.id);
 }
 
 class RouteFeed {
@@ -91,13 +90,29 @@ class RouteFeed {
     const describe = ({ route, spec }: RouteEntry) => {
       const receivers = all.filter(({ permissions }) => permissions.maySee(spec));
       for (const receiver of receivers) visible.add(receiver);
-      const ingresses = receivers.flatMap(({ ingress }) => (ingress.isProxyDown ? [] : ingress));
-      const [loss] = findRouteLosses(this.#services.view, route, route.role, Date.now());
-      return { ...route, ...evaluateServing(route, ingresses, loss?.ingress) };
+      return this.#describe(route, receivers);
     };
     const entries = appId === undefined ? [...this.#table.entries.values()] : this.#table.entriesOf(appId);
     const routes = entries.filter(({ spec }) => caller.maySee(spec)).map(describe);
     return { routes: routes.sort(compareRoutes), ingresses: Array.from(visible, ({ ingress }) => ingress) };
+  }
+
+  /** Describes an app's routes. What an ingress lacks is no problem if its account may only view the app's role. */
+  diagnose(appId: string): RoutesReport['routes'] {
+    this.#refresh();
+    const all = this.#ingresses();
+    const routes = this.#table.entriesOf(appId).map(({ route, spec }) => {
+      const own = all.filter(({ permissions }) => permissions.mayReportOn(spec));
+      const isServedByViewer = own.length === 0 && all.some(({ permissions }) => permissions.maySee(spec));
+      return { ...this.#describe(route, own), ...(isServedByViewer && { problems: [] }) };
+    });
+    return routes.sort(compareRoutes);
+  }
+
+  #describe(route: Route, receivers: readonly IngressSubscriber[]) {
+    const ingresses = receivers.flatMap(({ ingress }) => (ingress.isProxyDown ? [] : ingress));
+    const [loss] = findRouteLosses(this.#services.view, route, route.role, Date.now());
+    return { ...route, ...evaluateServing(route, ingresses, loss?.ingress) };
   }
 
   /** Also acknowledges the tables up to `applied`. Returns false if the caller has no stream with this lease. */

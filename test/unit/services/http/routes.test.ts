@@ -6,7 +6,7 @@ import { expect, it, onTestFinished, vi } from 'vitest';
 import { systemClock } from '../../../../src/base/system/clock.js';
 import { createApprover } from '../../../../src/security/rules/create-approver.js';
 import { type FollowRoutesOptions, followRoutes } from '../../../../src/services/api/connection/follow-routes.js';
-import { routeFeedOf } from '../../../../src/services/http/extension/route-feed.js';
+import { readRoutes, routeFeedOf } from '../../../../src/services/http/extension/route-feed.js';
 import { startPort } from './fixture.js';
 import { POD, startSimulatedPort, WEB } from './simulated-port.js';
 
@@ -134,6 +134,24 @@ it('shows a role-bound account only its own routes and their ingresses', async (
   services.run(app('/a', ['http://a.test'], { role: 'b' }));
   expect(await nextLine()).toEqual({ routes: [], removed: ['http://a.test'], isWhole: true });
   await reader?.cancel();
+});
+
+it.each([
+  [{ roles: ['a', 'b'] }, ['no-certificate']],
+  [{ roles: ['a'], viewRoles: ['b'] }, []],
+  [{ roles: ['a'] }, ['no-ingress']],
+] as const)('an ingress of %j without certificates gives role b the problems %j', async (rights, codes) => {
+  const { address, services } = await startPort({
+    accessControl: {
+      approver: createApprover({ hasAccounts: true }),
+      authenticate: () => ({ proof: 'token', principal: 'ann', level: 'operate', ...rights }),
+    },
+  });
+  services.run(app('/b', ['https://b.test'], { role: 'b' }));
+  const ingress = { name: 'edge', httpsPort: 443, listen: [], certificates: [] };
+  await follow({ lookUpAddress: async () => address, ingress }).next();
+  const problems = [...readRoutes(services)].flat().flatMap((route) => route.problems);
+  expect(problems.map(({ code }) => code)).toEqual(codes);
 });
 
 it.each([
