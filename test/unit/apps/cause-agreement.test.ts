@@ -305,6 +305,15 @@ test.for([...ROUTE_CODES])('every view gives the same cause and advice for the r
   });
 });
 
+test('a missing certificate file and its failed probe are one problem, which is not that of the whole ingress', () => {
+  const certificateFaults = [{ host: 'shop.test', check: 'host', since: 1 }] as const;
+  const arrange = (site: ProjectSimulation) => probeAndVisit(site, { certificateFaults });
+  const { list } = diagnoseRoute({ arrange, ingresses: [{ certificates: [] }] }, GRACE_MS.lostIngress);
+  expect(list).toMatchObject([
+    { id: 'routes/db/certificate', symptoms: [{ code: 'certificate-invalid' }, { code: 'no-certificate' }] },
+  ]);
+});
+
 test('every view gives the same cause and advice for a removed route', async () => {
   const site = new ProjectSimulation();
   const portDefinitions = [{ port: 0, protocol: 'tcp', labels: {} }] as const;

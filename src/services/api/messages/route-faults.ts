@@ -51,9 +51,15 @@ export function toRouteSymptom(
     routes: routes.map((route) => route.key),
     ...(code !== 'no-backend' && {
       shared_cause: {
-        subject: { kind: 'routes', id: `${role}/${code}` },
+        subject: routesSubjectOf(role, code),
         title: `routes of role ${role} ${predicate}`,
       },
     }),
   };
+}
+
+/** A missing certificate file and the failed probe that follows from it are one problem. */
+export function routesSubjectOf(role: string, code: FaultCode | 'certificate-invalid'): Symptom['subject'] {
+  const isOfCertificate = code === 'no-certificate' || code === 'certificate-invalid';
+  return { kind: 'routes', id: `${role}/${isOfCertificate ? 'certificate' : code}` };
 }

@@ -4,6 +4,7 @@ import { groupBy } from '../../../base/group-by.js';
 import { sh } from '../../../base/text/shell-word.js';
 import type { Symptom } from '../../../wire/gen/mesoctl-problems.js';
 import { canNeverStart } from '../../api/messages/queue-messages.js';
+import { routesSubjectOf } from '../../api/messages/route-faults.js';
 import { toSymptom } from '../../api/messages/symptom.js';
 import { type FailureOrigin, toAppSymptom } from '../../diagnosis/app-symptom.js';
 import { adviseOnEarlierFailure, referenceTo } from '../../diagnosis/run-advice.js';
@@ -42,7 +43,7 @@ export function* generateSymptoms(view: ServicesView, jobs: JobsView, now: numbe
     for (const { dependent, symptom } of own?.code === 'down' ? listStrandedDependents(view, app, now) : [])
       yield { ...symptom, role: dependent.spec.role, user: hostUserOf(dependent.spec) };
     const ofIngress = findIngressProblem(view, app, now);
-    if (ofIngress !== undefined) yield { ...toSymptom(ofIngress), role: app.spec.role, user: hostUserOf(app.spec) };
+    if (ofIngress !== undefined) yield toIngressSymptom(app, ofIngress);
     const ofWriters = findSecondWriterProblem(view, app);
     if (ofWriters !== undefined)
       yield { ...toSymptom(ofWriters), id: `writers${app.spec.id}`, role: app.spec.role, user: hostUserOf(app.spec) };
@@ -80,6 +81,14 @@ export function* generateSymptoms(view: ServicesView, jobs: JobsView, now: numbe
 /** Returns the user by which the master authorizes the workload's tasks. */
 export function hostUserOf(spec: App['spec'] | Job['spec']['run']): string | undefined {
   return spec.imageSemantics === 'docker' ? spec.hostUser : spec.user;
+}
+
+/** The certificate of one host is not the problem of its ingress, which would hide a later outage of all its hosts. */
+function toIngressSymptom({ spec }: App, problem: ServiceProblem): Symptom {
+  const symptom = { ...toSymptom(problem), role: spec.role, user: hostUserOf(spec) };
+  const { cause, code, summary } = problem;
+  if (code !== 'certificate-invalid') return symptom;
+  return { ...symptom, shared_cause: { subject: routesSubjectOf(spec.role, code), title: cause ?? summary } };
 }
 
 /** Failing requests have their own symptom, so that an app's earlier problem does not suppress their notification. */
