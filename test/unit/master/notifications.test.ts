@@ -155,6 +155,15 @@ describe('a receiver', () => {
     },
   );
 
+  test('hears nothing of an idle ingress that was briefly lost', async () => {
+    leader.addReceiver('slack', url());
+    const idle = appProblem('shop', 'web', { code: 'ingress-idle', severity: 'WARNING' });
+    await last(60, idle);
+    await last(20, appProblem('shop', 'web', { code: 'ingress-lost' }));
+    await last(300, idle);
+    expect(mock.texts()).toEqual([]);
+  });
+
   test('hears of a problem after 30 s and of its end after two quiet minutes, and nothing of failovers', async () => {
     leader.addReceiver('slack', url());
     await last(30, WEB);

@@ -54,9 +54,10 @@ export async function unsilence(
 ): Promise<void> {
   const subject = { kind, id: kind === 'app' ? absoluteId(name) : name };
   const access = toAccessSession(session);
-  // The history records the change for the role that the call names.
+  // The history records the change for the role that the call names. A call without a role ends those of all roles.
   const { silences = [] } = await fetchNotificationSettings(access);
-  const role = silences.find((one) => one.subject.kind === kind && one.subject.id === subject.id)?.role;
+  const matches = silences.filter((one) => one.subject.kind === kind && one.subject.id === subject.id);
+  const role = matches.length === 1 ? matches[0]?.role : undefined;
   const changed = await setSilence({ subject, role, seconds: 0 }, access);
   await printChange({ changed, summary: `Ended the silence of ${kind} ${nameOfSilence({ subject })}` }, flags, session);
 }

@@ -10,15 +10,20 @@ import { compareCauses } from '../problems/render.js';
  * less than `gapSeconds`. An agent that becomes part of a mass loss is absorbed by that loss.
  */
 export function extendAbsorbed(problems: readonly Episode[][], gapSeconds: number): Episode[][] {
-  const statesBySymptom = new Map<string, ProblemState[]>();
+  // Each symptom has its states by problem id, so that a problem that keeps recurring does not scan its own.
+  const statesBySymptom = new Map<string, Map<string, ProblemState[]>>();
   for (const state of problems.flat().flatMap(({ states }) => states))
-    for (const { id } of state.problem.symptoms ?? []) getOrInsert(statesBySymptom, id, () => []).push(state);
+    for (const { id } of state.problem.symptoms ?? []) {
+      const byProblem = getOrInsert(statesBySymptom, id, () => new Map<string, ProblemState[]>());
+      getOrInsert(byProblem, state.problem.id, () => []).push(state);
+    }
   const massLosses = problems.flat().filter(({ states }) => states[0]?.problem.subject.kind === 'agents');
   const endOf = ({ states, until }: Episode): number => {
     const problem = states.at(-1)?.problem;
     if (problem?.cause === 'MACHINE') return massLosses.find(({ time }) => time === until)?.until ?? until;
     return (problem?.symptoms ?? [])
-      .flatMap(({ id }) => statesBySymptom.get(id) ?? [])
+      .flatMap(({ id }) => [...(statesBySymptom.get(id) ?? [])])
+      .flatMap(([problemId, others]) => (problemId === problem?.id ? [] : others))
       .filter((state) => state.until > until && problem !== undefined && canAbsorb(state.problem, problem))
       .sort((a, b) => a.time - b.time)
       .reduce((end, state) => (state.time < end + gapSeconds ? Math.max(end, state.until) : end), until);

@@ -46,7 +46,7 @@ export function findIncidents(episodes: readonly Episode[], createdAt: number): 
     const first = states.find(({ problem }) => !isRoutine(problem));
     if (first === undefined) continue;
     const [since, dueAt] = [first.time, dueTimeOf(first)];
-    const confirmed = states.find((state) => !state.unconfirmed && !hasSilence(state) && state.until >= dueAt);
+    const confirmed = states.find((state) => isAnnounceable(state) && state.until >= dueAt);
     const last = groups.at(-1);
     if (last !== undefined && since < last.until + QUIET_SECONDS) {
       last.members.push(episode);
@@ -64,6 +64,10 @@ export function findIncidents(episodes: readonly Episode[], createdAt: number): 
     const details = { announcedCause, isAbsorbed, isSilenced: hasSilence(states.at(-1)), unsilencedAt };
     return problem ? [{ problem, since, until, announceAt, criticalAt, ...details }] : [];
   });
+}
+
+function isAnnounceable(state: ProblemState): boolean {
+  return !state.unconfirmed && !hasSilence(state) && !isRoutine(state.problem);
 }
 
 function hasSilence(state: ProblemState | undefined): boolean {
@@ -105,8 +109,8 @@ export function toNotices(
     const [isResolved, isMuted] = [until + QUIET_SECONDS <= now, isAbsorbed || isSilenced];
     if (announceAt <= position && !withheld.has(problem.id)) {
       if (isResolved) return 'resolved';
-      const hasNews = isUnsent(criticalAt) || (isUnsent(unsilencedAt) && until > now);
-      return hasNews && !isMuted ? 'new' : 'ongoing';
+      const hasUpdate = isUnsent(criticalAt) || (isUnsent(unsilencedAt) && until > now);
+      return hasUpdate && !isMuted ? 'new' : 'ongoing';
     }
     if (isResolved) return isMuted ? undefined : 'missed';
     return isMuted || until <= now ? 'withheld' : 'new';

@@ -17,7 +17,9 @@ export function markSilenced(problem: Problem, silences: readonly Silence[], now
 function silenceEndOf({ omitted = [], subject, symptoms = [] }: Problem, silences: readonly Silence[]): number {
   const [first] = symptoms;
   if (first === undefined || omitted.length > 0) return 0;
-  const ends = [{ subject, role: first.role }, ...symptoms].map((affected) =>
+  // These subjects only stand for the apps of their symptoms.
+  const subjects = subject.kind === 'apps' || subject.kind === 'routes' ? [] : [{ subject, role: first.role }];
+  const ends = [...subjects, ...symptoms].map((affected) =>
     silences
       .filter(({ role, subject }) => role === affected.role && isPartOf(affected.subject, subject))
       .reduce((end, { until }) => Math.max(end, until), 0),
@@ -25,10 +27,17 @@ function silenceEndOf({ omitted = [], subject, symptoms = [] }: Problem, silence
   return Math.min(...ends);
 }
 
-/** A project has the apps `/shop/web`, the jobs `shop.migrate`, and the volumes `/shop:data` and `/shop/db/INSTANCE`. */
+/**
+ * A project has the apps `/shop/web`, the jobs `shop.migrate`, and the volumes `/shop:data` and `/shop/db/INSTANCE`. Agents
+ * name those volumes by their persistence ids, `shop#data#UUID` and `shop_db#data#UUID`.
+ */
 function isPartOf({ id, kind }: ProblemSubject, owner: ProblemSubject): boolean {
   if (kind === owner.kind) return id === owner.id;
-  if (owner.kind === 'app') return kind === 'volume' && id.startsWith(`${owner.id}/`);
-  if (kind === 'job') return id.startsWith(`${owner.id}.`);
-  return (kind === 'app' || kind === 'volume') && ['/', ':'].some((mark) => id.startsWith(`/${owner.id}${mark}`));
+  return listPrefixes(kind, owner).some((prefix) => id.startsWith(prefix));
+}
+
+function listPrefixes(kind: string, { id, kind: ownerKind }: ProblemSubject): readonly string[] {
+  if (ownerKind === 'app') return kind === 'volume' ? [`${id}/`, `${id.slice(1).replaceAll('/', '_')}#`] : [];
+  if (kind === 'job') return [`${id}.`];
+  return kind === 'app' || kind === 'volume' ? [`/${id}/`, `/${id}:`, `${id}_`, `${id}#`] : [];
 }
