@@ -224,7 +224,7 @@ function abandonLaunch(context: ServicesContext, appEntry: AppEntry, instance: I
  * - `immediate`: nothing, because it is broken or must not run.
  * - `forced`: the drain time of an app with routes. This is for kills and deadlines.
  * - `graceful`: the acknowledgements of the connected ingresses, and then the drain time.
- * - `replacement`: the same, but an ingress that is lost before it acknowledges holds the instance, if another one serves.
+ * - `replacement`: the same, but an ingress that is lost before it acknowledges holds the instance.
  */
 type StopMode = 'immediate' | 'forced' | 'graceful' | 'replacement';
 
@@ -245,9 +245,7 @@ export function stopInstance(context: ServicesContext, appEntry: AppEntry, insta
   endProbes(context, instance);
   const mayBeRouted = instance.isReady || instance.hasBeenReady === true;
   const waits = isGraceful && mayBeRouted && findAcknowledgingIngresses(context.state, appEntry).length > 0;
-  // Holding the last ready instance would keep the app out of the routes of the working ingresses.
-  const hasPeer = () => appEntry.instances.values().some(({ id, isReady }) => isReady && id !== instance.id);
-  const awaitedIngresses = waits && mode === 'replacement' && instance.isReady && hasPeer() ? 'all' : 'connected';
+  const awaitedIngresses = mode === 'replacement' && instance.isReady ? 'all' : 'connected';
   const phaseSince = context.now.unixMs;
   // Clear the health results, because many load balancers consider nothing else.
   const out = { isReady: false, health: [], isHealthy: undefined, ...(waits && ({ awaitedIngresses } as const)) };

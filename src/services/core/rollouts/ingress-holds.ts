@@ -121,7 +121,9 @@ function findWait(
   const behind = findAcknowledgingIngresses(state, appEntry).filter(
     ({ id }) => (state.ingressWaits.acknowledged.get(id) ?? 0) < revision,
   );
-  const losses = awaitedIngresses === 'all' ? findAppLosses(state, appEntry.app, now) : [];
+  // A hold can delay the replacement, so without a ready instance it would prolong the outage at the working ingresses.
+  const mayHold = awaitedIngresses === 'all' && state.hasReadyInstance(instance.appId);
+  const losses = mayHold ? findAppLosses(state, appEntry.app, now) : [];
   const held = losses.find(
     ({ holdsUntil, ingress }) => now < holdsUntil && ingress.loss.at >= phaseSince && behind.includes(ingress),
   );
