@@ -50,11 +50,15 @@ export function selectProblems(problems: readonly Problem[], concerns: Concerns)
   return problems.flatMap((problem): ListedProblem[] => {
     const { cause, symptoms = [] } = problem;
     const own = symptoms.filter((one) => one.planned !== true && concerns(one));
-    if (cause === 'OTHER' || cause === 'RELEASE')
-      return own.map((symptom) => {
+    if (cause === 'OTHER' || cause === 'RELEASE') {
+      const entries = own.map((symptom) => {
         const { advice = problem.advice, reason = problem.reason, severity, title } = symptom;
         return { advice, cause, reason, severity, title, symptom, isRootCause: false };
       });
+      // Only the leader knows a shared cause of failing requests, so their own title does not name it.
+      const traced = entries.find(({ symptom }) => symptom.shared_cause && symptom.code.startsWith('requests-'));
+      return traced ? [{ ...traced, severity: problem.severity, title: problem.title, isRootCause: true }] : entries;
+    }
     const [symptom] = own;
     if (symptom === undefined && !(cause === 'MACHINE' && concerns(problem))) return [];
     // The symptom of a machine's limit only names the largest consumer.

@@ -33,5 +33,11 @@ export function extendAbsorbed(problems: readonly Episode[][], gapSeconds: numbe
 
 /** A cause outside the workload, such as a firewall, has really ended if its symptoms move to a less basic cause. */
 function canAbsorb(later: Problem, earlier: Problem): boolean {
-  return later.id !== earlier.id && (['OTHER', 'RELEASE'].includes(earlier.cause) || compareCauses(later, earlier) < 0);
+  if (later.id === earlier.id) return false;
+  if (compareCauses(later, earlier) < 0) return true;
+  return ['OTHER', 'RELEASE'].includes(earlier.cause) && (hasSharedCause(later) || !hasSharedCause(earlier));
+}
+
+function hasSharedCause({ symptoms = [] }: Problem): boolean {
+  return symptoms.some(({ shared_cause }) => shared_cause !== undefined);
 }

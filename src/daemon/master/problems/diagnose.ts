@@ -6,6 +6,7 @@ import type { Problem, Symptom } from '../../../wire/gen/mesoctl-problems.js';
 import { findMachineCauses, type MachineCauses } from './machines.js';
 import type { Observation } from './observation.js';
 import { explainQuota, findLimitingRole } from './quotas.js';
+import { traceToUnansweredPorts } from './reachability.js';
 import { compareSeverity } from './render.js';
 
 interface Causes extends MachineCauses {
@@ -28,11 +29,12 @@ const CUT_OFF_SECONDS = 60;
 export function diagnose(observation: Observation, reported: readonly Symptom[]): Problem[] {
   const { view } = observation;
   const machines = findMachineCauses(observation);
-  // Drop the symptoms of failing agents that are deactivated, because the operator has already handled those agents.
-  const symptoms = withHistory(
+  const current = withHistory(
     observation,
     [...reported, ...listAwaitingPlacement(observation, reported)].map((symptom) => markPlanned(machines, symptom)),
-  )
+  );
+  // Drop the symptoms of failing agents that are deactivated, because the operator has already handled those agents.
+  const symptoms = traceToUnansweredPorts(view, current)
     .filter((symptom) => !isOfFailingAgent(symptom) || !view.deactivatedAgents.has(symptom.subject.id))
     .sort(
       (a, b) => compareSeverity(a, b) || Number(isOfFailingAgent(b)) - Number(isOfFailingAgent(a)) || a.since - b.since,
@@ -49,7 +51,7 @@ export function diagnose(observation: Observation, reported: readonly Symptom[])
   const problems = new Map([...causes.listed].map((problem) => [problem.id, problem]));
   const cutOff = findCutOffApps(
     observation,
-    symptoms.filter((one) => one.connections_fail && !findAgentCause(causes, one)),
+    symptoms.filter((one) => one.connections_fail && !one.shared_cause && !findAgentCause(causes, one)),
   );
   const assigned = symptoms.map((symptom) => ({
     symptom,

@@ -7,9 +7,13 @@ import { isLoopback } from '../../../net/ip.js';
 import { isBuiltInFrameworkId } from '../../../wire/app-reservations.js';
 import type { Symptom } from '../../../wire/gen/mesoctl-problems.js';
 import { agentNameOf } from '../../../wire/machine-name.js';
+import { scopeIdsOf, scopeKey } from '../../../wire/scopes.js';
 import { appIdOfTask } from '../core/model/task-evidence.js';
-import type { AgentView, MasterView } from '../core/model/view.js';
+import type { AgentView, MasterView, TaskView } from '../core/model/view.js';
 import type { Observation } from './observation.js';
+
+/** A port that has been unanswered for this long does not explain requests that only then begin to fail. */
+const MAX_LAG_SECONDS = 300;
 
 const nameOf = ({ id, info }: AgentView) => agentNameOf(id, info);
 const machineOf = ({ info, machineName }: AgentView) => machineName ?? info.hostname.toLowerCase();
@@ -28,6 +32,39 @@ export function listReachabilitySymptoms({ now, view }: Observation): Symptom[] 
       return [{ ...fields, ...shared_cause, shared_cause }];
     }),
   ];
+}
+
+/**
+ * Gives an app's failing requests the cause and advice of a private port that does not answer the app's agent. Agents
+ * count handshakes by port, so every member of the port's scope on that agent is assumed to be a client.
+ */
+export function traceToUnansweredPorts(view: MasterView, symptoms: readonly Symptom[]): readonly Symptom[] {
+  const failing = new Map(
+    symptoms.filter(({ code }) => code.startsWith('requests-')).map((one) => [one.subject.id, one]),
+  );
+  const ports = new Map(symptoms.filter(({ code }) => code === 'port-unreachable').map((one) => [one.id, one]));
+  if (failing.size === 0 || ports.size === 0) return symptoms;
+  const isolated = findIsolatedAgents(view);
+  const causes = new Map<Symptom, Symptom>();
+  for (const [client, failures] of groupBy([...listFailures(view)], (one) => one.client))
+    for (const task of client.tasks) {
+      const requests = isBuiltInFrameworkId(task.frameworkId) ? failing.get(appIdOfTask(task.id) ?? '') : undefined;
+      // Skip failures that the scheduler has traced to other agents.
+      if (requests === undefined || (requests.agent_ids?.length && !requests.agent_ids.includes(client.id))) continue;
+      const scopes = scopeIdsOf(task.message).map(scopeKey);
+      const cause = failures
+        .filter(({ port }) => port.framework_id === task.frameworkId && scopes.includes(scopeKey(port.scope)))
+        .map((one) => ports.get(symptomIdOf(one, isolated)))
+        .find((port) => port !== undefined && requests.since - port.since <= MAX_LAG_SECONDS);
+      if (cause !== undefined) causes.set(requests, cause);
+    }
+  return symptoms.map((symptom) => {
+    const cause = causes.get(symptom);
+    if (cause === undefined) return symptom;
+    const { advice, agent_ids = [], reason, shared_cause } = cause;
+    const agents = [...new Set([...(symptom.agent_ids ?? []), ...agent_ids])];
+    return { ...symptom, advice, agent_ids: agents, reason, reason_without_output: reason, shared_cause };
+  });
 }
 
 /** Returns the agents that advertise a loopback address, although an agent on another machine does not. */
@@ -63,10 +100,7 @@ function listPortSymptoms(view: MasterView, isolated: ReadonlySet<AgentView>, no
       ([client, own]) => [client, new Set(own.map(({ server }) => server)).size],
     ),
   );
-  const byTask = groupBy(failures, ({ client, task }) => {
-    // An isolated client has a cause of its own, which the task's other clients do not share.
-    return `private-port/${task.frameworkId}/${task.id}${isolated.has(client) ? `/${client.id}` : ''}`;
-  });
+  const byTask = groupBy(failures, (one) => symptomIdOf(one, isolated));
   return Array.from(byTask, ([id, own]): Symptom => {
     const [{ client, port, server, task }] = own;
     const others = new Set(own.map((one) => one.client)).size - 1;
@@ -100,6 +134,11 @@ function listPortSymptoms(view: MasterView, isolated: ReadonlySet<AgentView>, no
       ...(culprit && explainIsolation(culprit)),
     };
   });
+}
+
+/** An isolated client has a cause of its own, which the task's other clients do not share. */
+function symptomIdOf({ client, task }: { client: AgentView; task: TaskView }, isolated: ReadonlySet<AgentView>) {
+  return `private-port/${task.frameworkId}/${task.id}${isolated.has(client) ? `/${client.id}` : ''}`;
 }
 
 function isResponsive(agent: AgentView | undefined): agent is AgentView {
