@@ -9,6 +9,7 @@ import { SEVERITIES } from '../../services/records/problems.js';
 import type { RoutesReport } from '../../services/records/routes.js';
 import type { VerdictCode } from '../../services/records/verdict.js';
 import { instanceIdPrefix } from '../../services/spec/app-id.js';
+import { projectNameOf } from '../../services/spec/project-spec.js';
 import type { Problem, Symptom } from '../../wire/gen/mesoctl-problems.js';
 import type { WhyExplanation } from '../fields/health/problems.js';
 import { type ExplainClient, toEvidence } from './explanation.js';
@@ -87,12 +88,14 @@ export function concernsApp({ id: appId, instances = [], routes = [], spec }: Ap
   };
 }
 
-/** Selects the project's apps, their volumes, its shared volumes and `routes`. */
+/** Selects the project's apps and jobs, their volumes, its shared volumes and `routes`. */
 export function concernsProject(name: string, routes: readonly ServedRoute[]): Concerns {
   return (entry) => {
     const { id, kind } = entry.subject;
-    if (kind === 'app') return id.startsWith(`/${name}/`);
-    return kind === 'volume' ? id.startsWith(`${name}_`) || id.startsWith(`${name}#`) : concernsRoutes(routes)(entry);
+    if (kind === 'app' || kind === 'job') return projectNameOf(id) === name;
+    // The scheduler identifies a volume by its app or name, and an agent by its persistence id.
+    if (kind === 'volume') return [`/${name}/`, `/${name}:`, `${name}_`, `${name}#`].some((one) => id.startsWith(one));
+    return concernsRoutes(routes)(entry);
   };
 }
 
@@ -109,6 +112,10 @@ export function describeListedProblem({ reason, title }: Pick<Problem, 'reason' 
   return `${title}${reason ? `: ${reason.replace(/\.$/, '')}` : ''}.`;
 }
 
+export function describeWithSeverity(problem: ListedProblem): string {
+  return `${problem.severity === 'CRITICAL' ? 'Problem' : 'Warning'}: ${describeListedProblem(problem)}`;
+}
+
 /**
  * Returns the problems as evidence. It has the advice of a cause that explains the workload's failures, or else with
  * `mayAdvise` that of the most urgent problem.
@@ -116,13 +123,13 @@ export function describeListedProblem({ reason, title }: Pick<Problem, 'reason' 
 export function explainListedProblems(
   problems: readonly ListedProblem[],
   mayAdvise: boolean,
+  maxShown = MAX_SHOWN,
 ): WhyExplanation | undefined {
-  const shown = problems.slice(0, MAX_SHOWN);
+  const shown = problems.slice(0, maxShown);
   if (shown.length === 0) return undefined;
-  const summary = shown
-    .map((one) => `${one.severity === 'CRITICAL' ? 'Problem' : 'Warning'}: ${describeListedProblem(one)}`)
-    .join(' ');
+  const summary = shown.map(describeWithSeverity).join(' ');
   const cause = shown.find(({ isRootCause, symptom }) => isRootCause || symptom?.code === 'port-unreachable');
-  const { commands = [], text } = (cause ?? (mayAdvise ? shown[0] : undefined))?.advice ?? {};
-  return text === undefined ? { summary } : toEvidence(summary, { text, commands });
+  const advice = (cause ?? (mayAdvise ? shown[0] : undefined))?.advice;
+  if (advice === undefined) return { summary };
+  return toEvidence(summary, { text: advice.text ?? 'Check its details.', commands: advice.commands ?? [] });
 }

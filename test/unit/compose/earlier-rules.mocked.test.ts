@@ -8,6 +8,7 @@ import { actOnProject } from '../../../src/cli/workloads/project/change-project.
 import { deployProjectFiles } from '../../../src/cli/workloads/project/deploy-project.js';
 import { runWhyProject, showProject } from '../../../src/cli/workloads/project/show-project.js';
 import { CliVolumeCatalog } from '../../../src/cli/workloads/volume/volume-catalog.js';
+import { toUngroupedProblem } from '../../../src/services/api/messages/symptom.js';
 import { ServicesClient } from '../../../src/services/api/services-client.js';
 import { persistentVolumesOf } from '../../../src/services/spec/app-traits.js';
 import { toVolumeRows, volumeToJson } from '../../../src/views/fields/services/volume-rows.js';
@@ -52,6 +53,7 @@ async function start() {
   const app = (id = '/shop/db') => machine.view.apps.get(id);
   return {
     ...{ app, finish, port, services, world },
+    leader: session.cluster.client,
     catalog: new CliVolumeCatalog(session.cluster as never, services),
     ownVolumes: () => persistentVolumesOf(app()?.spec ?? {}).map(({ containerPath }) => containerPath),
     rows: async () => toVolumeRows((await services.volumes(new AbortController().signal)).volumes),
@@ -181,14 +183,35 @@ it('why project and project show name the failing requests of a ready service', 
   expect(await finish(showProject('shop', {} as never).then(() => 0))).toMatch(/^shop ready.*db fails requests/s);
 });
 
-it('project show succeeds with a warning if the problem list fails', async () => {
+it.each(['problems', 'routes'] as const)('project show warns if the request for the %s fails', async (request) => {
   const { deploy, finish, services } = await start();
   await deploy({ services: { db: PLAIN } });
-  vi.spyOn(services, 'problems').mockRejectedValue(new Error('the connection was reset'));
+  vi.spyOn(services, request).mockRejectedValue(new Error('the connection was reset'));
   expect(await finish(showProject('shop', {} as never).then(() => 0))).toMatch(
     /^shop ready.*Cannot list the project's problems: the connection was reset/s,
   );
 });
+
+it.each([
+  ['job', 'shop.report', 'run-failed'],
+  ['volume', '/shop:pg', 'volume-stranded'],
+] as const)(
+  'why project gives the cause to which the leader has traced the problem of a %s',
+  async (kind, id, code) => {
+    const { deploy, finish, leader, services } = await start();
+    await deploy({ services: { db: PLAIN } });
+    const own = { kind, id, code, severity: 'bad', summary: 'has failed', since: 0 } as const;
+    const report = vi.spyOn(services, 'problems').mockResolvedValue({ problems: [own] } as never);
+    const why = async () => JSON.parse(await finish(runWhyProject('shop', { json: true } as never).then(() => 0)));
+    expect(JSON.stringify(await why())).toMatch(/has failed.*(Check its details|Export the data)/);
+    const machine = { cause: 'MACHINE', title: 'agent a1 is unreachable', advice: { text: 'Check that machine.' } };
+    const problems = [{ ...toUngroupedProblem(own), ...machine, subject: { kind: 'agent', id: 'a1' } }];
+    vi.spyOn(leader, 'callExtension').mockResolvedValue({ problems: { problems } });
+    expect(JSON.stringify(await why())).toMatch(/agent a1 is unreachable.*has failed.*Check that machine/);
+    report.mockResolvedValue({ problems: [] } as never);
+    expect(JSON.stringify(await why())).toContain('No action needed');
+  },
+);
 
 it('why project names the lost volume of a stopped project', async () => {
   const { deploy, finish, world } = await start();

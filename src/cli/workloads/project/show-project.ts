@@ -3,17 +3,18 @@
 import { getErrorMessage } from '../../../base/error.js';
 import { withJobName } from '../../../base/text/format.js';
 import { sh } from '../../../base/text/shell-word.js';
-import { toSymptom } from '../../../services/api/messages/symptom.js';
+import { toUngroupedProblem } from '../../../services/api/messages/symptom.js';
 import type { ProjectResource } from '../../../services/api/projects.js';
-import { isRequestProblem } from '../../../services/records/problems.js';
 import { projectNameOf } from '../../../services/spec/project-spec.js';
-import { explainVerdict, toEvidence, withEvidence } from '../../../views/explain/explanation.js';
+import { explainVerdict, withEvidence } from '../../../views/explain/explanation.js';
 import {
   addsToVerdict,
   concernsProject,
+  describeWithSeverity,
   explainListedProblems,
   fetchProblems,
   isReportedByScheduler,
+  type ListedProblem,
   selectProblems,
 } from '../../../views/explain/listed-problems.js';
 import { projectDetails } from '../../../views/fields/details/project.js';
@@ -77,13 +78,13 @@ export function showProject(name: string, flags: AppShowFlags & { readonly defin
     await console.print(formatDetails(projectDetails(project), nowMs() / 1000));
     const isOk = project.verdict.state === 'ok';
     // The project has been printed, so a failure to list its problems does not fail the command.
-    const toWarning = (error: unknown) => ({
-      warnings: [{ summary: `Cannot list the project's problems: ${getErrorMessage(error)}` }],
-    });
     const warnings = isOk
-      ? (await fetchWarnings(project.name, project.verdict, session).catch(toWarning)).warnings
+      ? await fetchWarnings(project.name, project.verdict, session).then(
+          (problems) => problems.map(describeWithSeverity),
+          (error: unknown) => [`Cannot list the project's problems: ${getErrorMessage(error)}`],
+        )
       : [];
-    for (const { summary } of warnings) console.printMessage(`\n${summary}`);
+    for (const warning of warnings) console.printMessage(`\n${warning}`);
     if (warnings.length > 0) console.hint(`\nNext: ${sh`mesoctl why project ${project.name}`}`);
     const next = isOk ? [] : suggestionsOf(project.verdict).slice(0, 2);
     if (next.length > 0) console.hint(`\nNext: ${withJobName(next, project.verdict.subject).join('   or   ')}`);
@@ -101,56 +102,47 @@ export function runWhyProject(name: string | undefined, flags: WhyAppFlags & Tas
       current.state === 'ok' && release.verdict.state !== 'ok'
         ? releaseVerdictOf({ release, verdict: current })
         : current;
-    const { task: failingTask, warnings } = await fetchWarnings(id, verdict, session);
-    const explanation = withEvidence(explainVerdict(verdict), ...warnings);
+    const problems = await fetchWarnings(id, verdict, session);
+    const mayAdvise = verdict.advice === undefined || problems.some(isReportedByScheduler);
+    const explanation = withEvidence(
+      explainVerdict(verdict),
+      explainListedProblems(problems, mayAdvise, problems.length),
+    );
     if (format === 'name') return session.console.print(`${verdict.code}\n`);
     const subject = { kind: 'project', id, state: release.state } as const;
-    const task = verdict.subject.task ?? failingTask;
+    const task = verdict.subject.task ?? problems.find(({ symptom }) => symptom?.task_id)?.symptom?.task_id;
     const explained = { subject, explanation, verdict, task };
     return printExplanation(explained, { agents: false, format }, session);
   });
 }
 
 /**
- * Returns the project's problems that its verdict does not explain. The most urgent comes last, because its advice
- * replaces the others'.
+ * Returns the project's problems that its verdict does not explain, with causes outside the project first, and then by
+ * severity. The scheduler's own report is more recent than the leader's list, which therefore only adds to it.
  */
 async function fetchWarnings(name: string, verdict: ProjectResource['verdict'], session: ServicesSession) {
   const { cluster, services } = session;
-  const [report, table, list] = await send(session, (signal) =>
-    Promise.all([
-      services.problems(signal),
-      // An old scheduler may not know routes.
-      services.routes(signal).catch(() => undefined),
-      fetchProblems(cluster.client, signal),
-    ]),
+  const [report, { routes }, list] = await send(session, (signal) =>
+    Promise.all([services.problems(signal), services.routes(signal), fetchProblems(cluster.client, signal)]),
   );
-  const reported = (report?.problems ?? []).filter(
-    ({ id }) => id.startsWith(`/${name}:`) || projectNameOf(id) === name,
+  const concerns = concernsProject(
+    name,
+    routes.filter(({ app }) => projectNameOf(app) === name),
   );
-  const problems = reported
-    .filter(
-      (one) =>
-        verdict.state === 'ok' || isRequestProblem(one) || (one.ingress !== undefined && verdict.state !== 'pending'),
-    )
-    .map(toSymptom)
-    .reverse();
-  const ownRoutes = (table?.routes ?? []).filter(({ app }) => projectNameOf(app) === name);
-  const listed = selectProblems(list, concernsProject(name, ownRoutes)).filter(
-    (one) =>
-      !isReportedByScheduler(one) ||
-      (one.isRootCause && addsToVerdict(verdict, one) && reported.some(({ id }) => id === one.symptom?.subject.id)),
+  const reported = selectProblems((report?.problems ?? []).map(toUngroupedProblem), concerns);
+  const isCurrent = ({ symptom }: ListedProblem) =>
+    reported.some((one) => one.symptom?.subject.id === symptom?.subject.id);
+  const listed = selectProblems(list, concerns).filter(
+    (one) => !isReportedByScheduler(one) || (one.isRootCause && addsToVerdict(verdict, one) && isCurrent(one)),
   );
-  const isMostUrgent =
-    problems.length === 0 || (listed[0]?.severity === 'CRITICAL' && problems.at(-1)?.severity !== 'CRITICAL');
-  const warnings = [
-    ...problems.map(({ advice, reason, title }) =>
-      toEvidence(`The ${title}${reason ? `: ${reason}` : ''}.`, {
-        text: advice?.text ?? 'Check its details.',
-        commands: advice?.commands ?? [],
-      }),
-    ),
-    explainListedProblems(listed, verdict.advice === undefined && isMostUrgent),
-  ].filter((one) => one !== undefined);
-  return { warnings, task: problems.findLast(({ task_id }) => task_id)?.task_id };
+  const rankOf = ({ isRootCause, severity }: ListedProblem) => (isRootCause ? 0 : severity === 'CRITICAL' ? 1 : 2);
+  return [...reported.filter((one) => addsToProjectVerdict(verdict, one)), ...listed].sort(
+    (a, b) => rankOf(a) - rankOf(b),
+  );
+}
+
+/** A verdict other than `ok` explains the scheduler's problems, except those of requests and of ingresses. */
+function addsToProjectVerdict({ state }: ProjectResource['verdict'], { symptom }: ListedProblem): boolean {
+  if (state === 'ok' || symptom?.code.startsWith('requests-')) return true;
+  return symptom?.shared_cause?.subject.kind === 'ingress' && state !== 'pending';
 }
