@@ -185,6 +185,17 @@ export function adviseOnSilentHost(host: string, condition: string): Advice {
   };
 }
 
+/**
+ * The kernel drops connections to a task that hangs once its backlog is full, so their silence does not show that the
+ * machine is down. A machine that is down has the obstacle `agent-unreachable` after its first missed ping.
+ */
+export function adviseOnUnansweredCheck({ id }: AppSpec): Advice {
+  return {
+    text: 'Its port accepts no connections, so the app may hang: read its logs. If it works, check the network between the masters and that port.',
+    commands: [sh`mesoctl app logs ${id.slice(1)}`],
+  };
+}
+
 export function adviseOnCheck({ autoscale, healthChecks, id }: AppSpec): Advice {
   const text = healthChecks.some(({ protocol }) => protocol === 'COMMAND')
     ? 'Check its logs for the cause.'

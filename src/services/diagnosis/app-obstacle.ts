@@ -37,6 +37,7 @@ import {
   adviseOnReservation,
   adviseOnResize,
   adviseOnSilentHost,
+  adviseOnUnansweredCheck,
   type VolumeUsers,
 } from './app-advice.js';
 import { currentStreakOf, isInCrashLoop } from './failure-streak.js';
@@ -463,11 +464,8 @@ function findCheckObstacle(app: AppFacts): Obstacle | undefined {
     const mayNeedPeer = spec.hasMembers === true && hasFailedBeforePeers(instance, instances);
     const code = instance.hasBeenReady === true && !isChanging && !mayNeedPeer ? 'unhealthy' : 'starting';
     const held = heldInstance?.instanceId === id ? heldInstance : undefined;
-    const isCutOff = instance.hasBeenReady && instance.health.some(({ isAlive, isSilent }) => !isAlive && isSilent);
-    const advice =
-      isCutOff && place
-        ? adviseOnSilentHost(place.host, `Since ${place.host} does not answer at all`)
-        : adviseOnCheck(spec);
+    const isUnanswered = instance.hasBeenReady && instance.health.some(({ isAlive, isSilent }) => !isAlive && isSilent);
+    const advice = isUnanswered ? adviseOnUnansweredCheck(spec) : adviseOnCheck(spec);
     return {
       code,
       cause: `${describeFailedCheck(failed)}${held ? `. It is not killed, because ${describeRestartBlocker(held)}` : ''}`,

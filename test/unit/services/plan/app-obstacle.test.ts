@@ -116,8 +116,8 @@ describe('the obstacle of an instance', () => {
       sick({ health: [{ lastFailureCause: 'Health check failed (1 of 3): exit 1' }] }),
     ],
     [
-      'whose machine has stopped answering',
-      /timeout Since a1 does not answer at all, check that machine.* agent show a1$/,
+      'whose port has stopped accepting connections on a connected agent',
+      /timeout Its port accepts no connections, so the app may hang.* app logs \S+$/,
       sick({ health: [{ lastFailureCause: 'timeout', isSilent: true }] }),
     ],
     ['that has never passed', /^starting a health/, sick({ hasBeenReady: false })],
