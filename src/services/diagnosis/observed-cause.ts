@@ -1,19 +1,21 @@
 /**
- * Words the cause of an app's problem without any text of a task or a check. Notifications leave the cluster, and a task's
+ * Words the cause of an app's or a release's problem without any text of a task or a check. Notifications leave the cluster, and a task's
  * output may contain secrets. Pure.
  */
 
+import { workloadName } from '../../base/text/format.js';
 import { truncateMiddle } from '../../base/text/truncate.js';
 import { exitStatusOf } from '../../client/task-exit.js';
 import type { FailureCause } from '../../wire/failure-cause.js';
 import { findFailedCheck } from '../api/messages/failed-check.js';
 import { type TaskFailure, taskIdOf } from '../records/instances.js';
+import type { ReleaseFailure } from '../records/projects.js';
 import type { VerdictCode } from '../records/verdict.js';
 import type { AppAssessment } from './assess-app.js';
 
 const MAX_LENGTH = 300;
 /** The obstacles whose cause the scheduler words itself. */
-const OWN_WORDS: readonly VerdictCode[] = [
+const OWN_MESSAGES: readonly VerdictCode[] = [
   'agent-unreachable',
   'over-quota',
   'secret-unavailable',
@@ -31,12 +33,25 @@ const FAILURE_TEXTS: Readonly<Record<FailureCause, string>> = {
   drain: 'was stopped by a drain',
 };
 
+const RELEASE_FAILURE_TEXTS: Readonly<Partial<Record<VerdictCode, string>>> = {
+  'crash-loop': 'kept crashing',
+  'deadline-exceeded': 'did not become ready in time',
+  'image-unavailable': 'could not get its image',
+  'launch-failed': 'could not be launched',
+  unhealthy: 'failed its checks or its requests',
+};
+
+export function describeReleaseFailure(number: number, { code, serviceId }: ReleaseFailure): string | undefined {
+  const text = RELEASE_FAILURE_TEXTS[code] ?? 'failed';
+  return serviceId && `in release ${number}, ${workloadName(serviceId)} ${text}`;
+}
+
 /** `taskId` names the task that the problem blames, if any. */
 export function describeObservedCause(
   { instances, lastFailure, obstacle }: Pick<AppAssessment, 'instances' | 'lastFailure' | 'obstacle'>,
   taskId: string | undefined,
 ): string | undefined {
-  if (obstacle !== undefined && OWN_WORDS.includes(obstacle.code)) return truncateMiddle(obstacle.cause, MAX_LENGTH);
+  if (obstacle !== undefined && OWN_MESSAGES.includes(obstacle.code)) return truncateMiddle(obstacle.cause, MAX_LENGTH);
   const checked = instances.find((one) => one.phase === 'running' && taskIdOf(one) === obstacle?.taskId);
   const failed = checked && findFailedCheck(checked);
   if (failed !== undefined) return `its task on ${checked?.place?.host} runs, but fails a ${failed.kind} check`;

@@ -82,7 +82,7 @@ function toRemovedRoute(view: ServicesView, { app, route, since }: RemovedRouteR
     kind: 'app',
     id: app,
     code: 'route-removed',
-    // A removal that nobody has undone for this long is probably intended.
+    // A removal that no operator has undone for this long is probably intended.
     severity: now - removal.at < GRACE_MS.recentOutcome ? SEVERITIES['route-removed'] : 'waiting',
     summary: `no longer has the route ${route}, whose requests keep arriving and get 404`,
     cause: `a deployment removed the route ${route}`,

@@ -7,6 +7,7 @@ import { canNeverStart } from '../../api/messages/queue-messages.js';
 import { routesSubjectOf } from '../../api/messages/route-faults.js';
 import { toSymptom } from '../../api/messages/symptom.js';
 import { type FailureOrigin, toAppSymptom } from '../../diagnosis/app-symptom.js';
+import { describeReleaseFailure } from '../../diagnosis/observed-cause.js';
 import { adviseOnEarlierFailure, referenceTo } from '../../diagnosis/run-advice.js';
 import { judgeRun } from '../../diagnosis/run-verdict.js';
 import type { App } from '../../records/apps.js';
@@ -136,6 +137,7 @@ function findProjectSymptom(project: Project, now: number): Symptom | undefined 
     project: problem.id,
     deployment: String(number),
     task_id: failure?.taskId,
+    reason_without_output: failure && describeReleaseFailure(number, failure),
   };
 }
 

@@ -149,6 +149,10 @@ describe('a release that fails requests', () => {
       message: expect.stringMatching(/(\d+) of \1 requests failed, against 0 of \d+ with the previous version/),
       subject: { task: expect.stringContaining('shop_web') },
     });
+    const symptoms = [...generateSymptoms(site.core.view, site.core.jobs, site.unixMs)];
+    expect(symptoms.find((one) => one?.subject.kind === 'project')?.reason_without_output).toBe(
+      'in release 2, shop/web failed its checks or its requests',
+    );
   });
 
   test('is rolled back at one request a second, which takes longer than the stability period', () => {
