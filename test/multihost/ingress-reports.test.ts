@@ -193,7 +193,7 @@ step("the scheduler's probes find a blocked port and a lost certificate, and rea
   const view = { apps: new Map([[spec.id, { spec }]]) } as unknown as ServicesView;
   const edge = { id: '1', name: 'edge', address: '127.0.0.1', httpPort: 80, httpsPort: 443, listen: [] };
   const scheduler = new ProbedIngresses(view, edge, SITE_CA.certificate);
-  const healthy = { reachedPorts: expect.arrayContaining([80, 443]), closedPorts: [], certificateFaults: [] };
+  const healthy = { reachedPorts: expect.arrayContaining([80, 443]), closedPorts: [], certificateFailures: [] };
   const requestsBefore = goodRequests;
   expect(await scheduler.probeAfter(0, 30)).toEqual(healthy);
   expect(goodRequests).toBe(requestsBefore);
@@ -202,7 +202,7 @@ step("the scheduler's probes find a blocked port and a lost certificate, and rea
   const unblock = dropIncoming('tcp dport 80');
   expect(await scheduler.probeAfter(15, 30).finally(unblock)).toMatchObject({
     closedPorts: [{ port: 80, isRefused: false }],
-    certificateFaults: [{ host: 'tls.test', check: 'host' }],
+    certificateFailures: [{ host: 'tls.test', check: 'host' }],
   });
   writeCertificate(join(dir, 'certs'), ['tls.test']);
   await ingress.until(() => statusesOf('https://tls.test'), '200');

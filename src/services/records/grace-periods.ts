@@ -17,7 +17,7 @@ export const GRACE_MS = {
   /** How long a port of an ingress may be closed. If its machine has failed, the ingress is lost within this time. */
   closedPort: 30_000,
   /** How long an ingress may serve a wrong certificate, as Traefik does while it starts. */
-  certificateFault: 15_000,
+  certificateFailure: 15_000,
   /** How long the steady requests of an ingress may pause. */
   endedTraffic: 60_000,
   /** How long requests may keep arriving for a route that was removed. */

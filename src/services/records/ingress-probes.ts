@@ -11,7 +11,7 @@ export interface ClosedPort {
 }
 
 /** A host whose certificate fails a check that it has passed before. */
-export interface CertificateFault {
+export interface CertificateFailure {
   /** The host of the route, which may be a wildcard. */
   readonly host: string;
   readonly check: (typeof CERTIFICATE_CHECKS)[number];
@@ -25,5 +25,5 @@ export interface IngressProbes {
   readonly reachedPorts: readonly number[];
   /** Those of `reachedPorts` that no longer accept connections. */
   readonly closedPorts: readonly ClosedPort[];
-  readonly certificateFaults: readonly CertificateFault[];
+  readonly certificateFailures: readonly CertificateFailure[];
 }

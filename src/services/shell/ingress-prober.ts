@@ -2,7 +2,7 @@
  * Regularly connects to the HTTP and HTTPS ports of each ingress, and checks the certificates that it serves.
  *
  * Invariant: only what has worked before can fail. A firewall that has always excluded the masters, a private CA and a
- * certificate that is still being ordered are therefore no faults.
+ * certificate that is still being ordered are therefore no failures.
  */
 
 import type { SecureContext } from 'node:tls';
@@ -14,7 +14,7 @@ import { hasServerName, probeCertificate, probePort, type ServedCertificate } fr
 import type { ServicesView } from '../core/model/view.js';
 import type { ServicesEvent } from '../core/protocol/protocol.js';
 import { GRACE_MS } from '../records/grace-periods.js';
-import { CERTIFICATE_CHECKS, type CertificateFault, type ClosedPort } from '../records/ingress-probes.js';
+import { CERTIFICATE_CHECKS, type CertificateFailure, type ClosedPort } from '../records/ingress-probes.js';
 import type { KnownIngress } from '../records/routes.js';
 import type { RouteCertificate } from '../records/traffic.js';
 import { routesOf } from '../spec/network/routes.js';
@@ -26,7 +26,7 @@ const HANDSHAKES_PER_ROUND = 50;
 /** The least time between two passes over the hosts of an ingress. */
 const PASS_MS = 15_000;
 /** Keeps the record of an ingress within one value of the store. */
-const MAX_FAULTS = 200;
+const MAX_FAILURES = 200;
 
 interface ProberOptions {
   readonly ingresses: Pick<KnownIngresses, 'byId' | 'setProbes'>;
@@ -79,7 +79,7 @@ class IngressWatch {
   readonly #reachedPorts: Set<number>;
   readonly #closedPorts: Map<number, Suspected<ClosedPort>>;
   /** The host that was checked longest ago comes first. */
-  readonly #faults: Map<string, Suspected<CertificateFault>>;
+  readonly #failures: Map<string, Suspected<CertificateFailure>>;
   /** The largest number of `CERTIFICATE_CHECKS` that each host has passed. */
   readonly #passed: Map<string, number>;
   readonly #dates = new Map<string, RouteCertificate>();
@@ -92,11 +92,11 @@ class IngressWatch {
     { probes }: KnownIngress,
     private readonly options: ProberOptions,
   ) {
-    const { certificateFaults = [], closedPorts = [], reachedPorts = [] } = probes ?? {};
+    const { certificateFailures = [], closedPorts = [], reachedPorts = [] } = probes ?? {};
     this.#reachedPorts = new Set(reachedPorts);
     this.#closedPorts = new Map(closedPorts.map((one) => [one.port, { ...one, isConfirmed: true }]));
-    this.#faults = new Map(certificateFaults.map((one) => [one.host, { ...one, isConfirmed: true }]));
-    this.#passed = new Map(certificateFaults.map(({ check, host }) => [host, CERTIFICATE_CHECKS.indexOf(check) + 1]));
+    this.#failures = new Map(certificateFailures.map((one) => [one.host, { ...one, isConfirmed: true }]));
+    this.#passed = new Map(certificateFailures.map(({ check, host }) => [host, CERTIFICATE_CHECKS.indexOf(check) + 1]));
   }
 
   async probe(ingress: KnownIngress, host: string, handshakes: number) {
@@ -106,15 +106,15 @@ class IngressWatch {
     );
     if (isHttpsOpen && httpsPort !== undefined) {
       this.#startPassIfDue(ingress);
-      const due = new Set([...this.#faults.keys().take(handshakes), ...this.#queue.splice(0, handshakes)]);
+      const due = new Set([...this.#failures.keys().take(handshakes), ...this.#queue.splice(0, handshakes)]);
       await Promise.all(Array.from(due, (name) => this.#checkCertificate({ host, port: httpsPort }, name)));
       this.#reportDates(ingress);
     }
-    const faults = listConfirmed(this.#faults).sort((a, b) => (a.host < b.host ? -1 : 1));
+    const failures = listConfirmed(this.#failures).sort((a, b) => (a.host < b.host ? -1 : 1));
     return {
       reachedPorts: [...this.#reachedPorts],
       closedPorts: listConfirmed(this.#closedPorts).sort((a, b) => a.port - b.port),
-      certificateFaults: faults.slice(0, MAX_FAULTS),
+      certificateFailures: failures.slice(0, MAX_FAILURES),
     };
   }
 
@@ -145,7 +145,7 @@ class IngressWatch {
         for (const route of routesOf(spec))
           if (route.scheme === 'https' && hasServerName(route.host))
             hosts.set(route.host, { app: spec.id, route: route.key });
-    for (const byHost of [this.#faults, this.#passed, this.#dates])
+    for (const byHost of [this.#failures, this.#passed, this.#dates])
       for (const host of byHost.keys()) if (!hosts.has(host)) byHost.delete(host);
     this.#hosts = hosts;
     this.#queue = [...hosts.keys()];
@@ -163,8 +163,8 @@ class IngressWatch {
     this.#passed.set(host, best);
     // An expired certificate has the problem of its dates.
     const hasExpired = validity !== undefined && validity.expiresAt <= now;
-    if (failure === undefined || passed === best || hasExpired) this.#faults.delete(host);
-    else noteFailure(this.#faults, host, { host, ...failure }, now, GRACE_MS.certificateFault);
+    if (failure === undefined || passed === best || hasExpired) this.#failures.delete(host);
+    else noteFailure(this.#failures, host, { host, ...failure }, now, GRACE_MS.certificateFailure);
   }
 
   #noteDates(host: string, { validity }: ServedCertificate): void {

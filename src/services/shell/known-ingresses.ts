@@ -76,7 +76,7 @@ export class KnownIngresses {
   /** Deletes the lost ingresses that match, and the probe results of those whose probes fail. Returns their number. */
   forget(matches: (ingress: KnownIngress) => boolean): number {
     const hasProblem = ({ loss, probes }: KnownIngress) =>
-      loss !== undefined || (probes !== undefined && probes.closedPorts.length + probes.certificateFaults.length > 0);
+      loss !== undefined || (probes !== undefined && probes.closedPorts.length + probes.certificateFailures.length > 0);
     const found = [...this.#byId.values()].filter((one) => hasProblem(one) && matches(one));
     for (const one of found) this.#set(one.id, one.loss === undefined ? { ...one, probes: undefined } : undefined);
     return found.length;

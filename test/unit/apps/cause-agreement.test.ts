@@ -9,7 +9,7 @@ import { diagnose } from '../../../src/daemon/master/problems/diagnose.js';
 import { findLimitProblem } from '../../../src/daemon/master/problems/limit-problems.js';
 import { Onsets } from '../../../src/daemon/master/problems/observation.js';
 import { renderProblems } from '../../../src/daemon/master/problems/render.js';
-import { ROUTE_FAULTS } from '../../../src/services/api/messages/route-faults.js';
+import { ROUTE_FAILURES } from '../../../src/services/api/messages/route-failures.js';
 import type { AppReport } from '../../../src/services/api/reports.js';
 import { findAppProblem } from '../../../src/services/core/read/problems.js';
 import { evaluateServing } from '../../../src/services/core/read/route-serving.js';
@@ -203,7 +203,7 @@ const CLOSED = { closedPorts: [{ port: 443, isRefused: false, since: 1 }] };
 
 /** Connects the ingress with these results of its probes, and sends it requests for `seconds`. */
 function probeAndVisit(site: ProjectSimulation, found: Partial<IngressProbes>, seconds = 0, isRemoved = false): void {
-  const probes = { reachedPorts: [443], closedPorts: [], certificateFaults: [], ...found };
+  const probes = { reachedPorts: [443], closedPorts: [], certificateFailures: [], ...found };
   site.post({ kind: 'ingresses', ingresses: [{ ...EDGE, id: '1', probes }] });
   const samples = [{ app: WEB, route: KEY, isRemoved, requests: 5, failures: 0, latency: [5, 0, 0, 0, 0, 0, 0] }];
   for (let passed = 0; passed < seconds; passed += 5) {
@@ -239,7 +239,7 @@ const ROUTE_FINDINGS: Readonly<Record<string, RouteCase>> = {
   },
   'certificate-invalid': {
     cause: 'a certificate that is no longer trusted',
-    arrange: (site) => probeAndVisit(site, { certificateFaults: [{ host: 'shop.test', check: 'trust', since: 1 }] }),
+    arrange: (site) => probeAndVisit(site, { certificateFailures: [{ host: 'shop.test', check: 'trust', since: 1 }] }),
   },
   'limit-route-certificate': {
     cause: 'the certificate for shop.test on ingress edge has expired',
@@ -278,7 +278,7 @@ function diagnoseRoute({ arrange, ingresses = [{}], lacksBackends }: Partial<Rou
   return { list, report, route };
 }
 
-const ROUTE_CODES = new Set([...ROUTE_STATES, ...Object.keys(ROUTE_FAULTS), ...Object.keys(ROUTE_FINDINGS)]);
+const ROUTE_CODES = new Set([...ROUTE_STATES, ...Object.keys(ROUTE_FAILURES), ...Object.keys(ROUTE_FINDINGS)]);
 ROUTE_CODES.delete('ok');
 
 test.for([...ROUTE_CODES])('every view gives the same cause and advice for the route finding %s', async (code) => {
@@ -306,8 +306,8 @@ test.for([...ROUTE_CODES])('every view gives the same cause and advice for the r
 });
 
 test('a missing certificate file and its failed probe are one problem, which is not that of the whole ingress', () => {
-  const certificateFaults = [{ host: 'shop.test', check: 'host', since: 1 }] as const;
-  const arrange = (site: ProjectSimulation) => probeAndVisit(site, { certificateFaults });
+  const certificateFailures = [{ host: 'shop.test', check: 'host', since: 1 }] as const;
+  const arrange = (site: ProjectSimulation) => probeAndVisit(site, { certificateFailures });
   const { list } = diagnoseRoute({ arrange, ingresses: [{ certificates: [] }] }, GRACE_MS.lostIngress);
   expect(list).toMatchObject([
     { id: 'routes/db/certificate', symptoms: [{ code: 'certificate-invalid' }, { code: 'no-certificate' }] },

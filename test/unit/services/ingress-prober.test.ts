@@ -93,7 +93,7 @@ test.each([
 ])('judges %s after a restart of the ingress, and after a takeover', async (_, before, after, expected) => {
   const { proxy, scheduler } = await start(before);
   const checksAfter = async (...seconds: number[]) =>
-    (await scheduler.probeAfter(...seconds))?.certificateFaults.map(({ check }) => check);
+    (await scheduler.probeAfter(...seconds))?.certificateFailures.map(({ check }) => check);
   await scheduler.probeAfter(0);
   proxy.served = after;
   await scheduler.restartIngress();
@@ -109,7 +109,7 @@ test('reports the dates of an expired certificate, instead of a second problem',
   const { proxy, scheduler } = await start(contextOf());
   await scheduler.probeAfter(0);
   proxy.served = contextOf(PUBLIC_CA, HOST, -1);
-  expect(await scheduler.probeAfter(15, 15)).toMatchObject({ certificateFaults: [] });
+  expect(await scheduler.probeAfter(15, 15)).toMatchObject({ certificateFailures: [] });
   expect(scheduler.certificates).toMatchObject([{ app: '/a0', route: `https://${HOST}` }]);
   expect(scheduler.certificates[0]?.expiresAt).toBeLessThan(Date.now());
 });

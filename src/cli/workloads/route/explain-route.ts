@@ -5,7 +5,7 @@ import { formatCountWithNoun, workloadName } from '../../../base/text/format.js'
 import { typoDistance } from '../../../base/text/nearest.js';
 import { sh } from '../../../base/text/shell-word.js';
 import { isPathRejected } from '../../../daemon/ingress/path-guards.js';
-import { describeMissingPort } from '../../../services/api/messages/route-faults.js';
+import { describeMissingPort } from '../../../services/api/messages/route-failures.js';
 import type { AppReport } from '../../../services/api/reports.js';
 import { isRequestProblem } from '../../../services/records/problems.js';
 import { type Route, type RoutesReport, routeStateOf } from '../../../services/records/routes.js';

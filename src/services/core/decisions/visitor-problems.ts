@@ -6,7 +6,7 @@
 import { sh } from '../../../base/text/shell-word.js';
 import type { App } from '../../records/apps.js';
 import { GRACE_MS } from '../../records/grace-periods.js';
-import type { CertificateFault } from '../../records/ingress-probes.js';
+import type { CertificateFailure } from '../../records/ingress-probes.js';
 import { SEVERITIES, type ServiceProblem } from '../../records/problems.js';
 import { type KnownIngress, portOf } from '../../records/routes.js';
 import { type HttpAddress, type RouteAddress, routesOf } from '../../spec/network/routes.js';
@@ -15,7 +15,7 @@ import type { ServicesView } from '../model/view.js';
 /** Requests are steady once they have arrived for this long. */
 const STEADY_MS = 120_000;
 const URGENCY = Object.keys(SEVERITIES);
-const CERTIFICATE_TEXTS: Readonly<Record<CertificateFault['check'], readonly [cause: string, remedy: string]>> = {
+const CERTIFICATE_TEXTS: Readonly<Record<CertificateFailure['check'], readonly [cause: string, remedy: string]>> = {
   handshake: ['fails the TLS handshake', 'Check the log of the ingress, and the TLS options in its --extra-config.'],
   host: [
     "no longer serves the host's certificate",
@@ -51,7 +51,7 @@ function listFindings(view: ServicesView, route: RouteAddress, { id, role }: App
     .filter((ingress) => ingress.roles?.includes(role) !== false && portOf(route, ingress) !== undefined)
     .flatMap((ingress) => [
       findClosedPorts(view, ingress, route, now),
-      findCertificateFault(ingress, route),
+      findCertificateFailure(ingress, route),
       view.traffic.has(id) ? findEndedTraffic(view, ingress, now) : undefined,
     ])
     .filter((finding) => finding !== undefined);
@@ -104,16 +104,16 @@ function findEndedTraffic({ traffic }: ServicesView, ingress: KnownIngress, now:
   };
 }
 
-function findCertificateFault({ name, probes }: KnownIngress, route: HttpAddress): Finding | undefined {
-  const fault = route.scheme === 'https' && probes?.certificateFaults.find(({ host }) => host === route.host);
-  if (!fault) return undefined;
-  const [cause, remedy] = CERTIFICATE_TEXTS[fault.check];
+function findCertificateFailure({ name, probes }: KnownIngress, route: HttpAddress): Finding | undefined {
+  const failure = route.scheme === 'https' && probes?.certificateFailures.find(({ host }) => host === route.host);
+  if (!failure) return undefined;
+  const [cause, remedy] = CERTIFICATE_TEXTS[failure.check];
   return {
     code: 'certificate-invalid',
     ingress: name,
-    since: fault.since,
+    since: failure.since,
     summary: `gives the visitors of ${route.host} a TLS error`,
-    cause: `ingress ${name} ${cause}${fault.error === undefined ? '' : ` (${fault.error})`}`,
+    cause: `ingress ${name} ${cause}${failure.error === undefined ? '' : ` (${failure.error})`}`,
     remedy: `${remedy} If the change is intended, run "${sh`mesoctl ingress forget ${name}`}".`,
   };
 }

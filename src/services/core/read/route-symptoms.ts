@@ -2,7 +2,12 @@
 
 import { groupBy } from '../../../base/group-by.js';
 import type { Symptom } from '../../../wire/gen/mesoctl-problems.js';
-import { describeMissingPort, ROUTE_FAULTS, type RouteFault, toRouteSymptom } from '../../api/messages/route-faults.js';
+import {
+  describeMissingPort,
+  ROUTE_FAILURES,
+  type RouteFailure,
+  toRouteSymptom,
+} from '../../api/messages/route-failures.js';
 import { isRolloutActive } from '../../records/apps.js';
 import { GRACE_MS } from '../../records/grace-periods.js';
 import type { RoutesReport } from '../../records/routes.js';
@@ -13,7 +18,7 @@ import { hostUserOf } from './symptoms.js';
 
 export type ServedRoute = RoutesReport['routes'][number];
 
-/** Remembers when each fault began, because an ingress may take a moment to start or to load a file. */
+/** Remembers when each failure began, because an ingress may take a moment to start or to load a file. */
 export class RouteSymptoms {
   #onsets = new Map<string, number>();
 
@@ -28,11 +33,11 @@ export class RouteSymptoms {
       yield undefined;
       const spec = view.apps.get(routes[0]?.app ?? '')?.spec;
       if (spec === undefined || spec.instances === 0) continue;
-      const faults = routes.flatMap((route) => listFaults(view, route, now).map((fault) => ({ fault, route })));
-      for (const [first, ...others] of groupBy(faults, ({ fault }) => fault.code).values()) {
+      const failures = routes.flatMap((route) => listFailures(view, route, now).map((failure) => ({ failure, route })));
+      for (const [first, ...others] of groupBy(failures, ({ failure }) => failure.code).values()) {
         const symptom = toRouteSymptom(
           [first.route, ...new Set(others.flatMap(({ route }) => (route === first.route ? [] : route)))],
-          first.fault,
+          first.failure,
         );
         const since = Math.min(this.#onsets.get(symptom.id) ?? now, now);
         onsets.set(symptom.id, since);
@@ -44,10 +49,10 @@ export class RouteSymptoms {
 }
 
 /** Omits what has a symptom of its own: a lost ingress, and an app that is down or is deploying the route's port. */
-function listFaults(view: ServicesView, route: ServedRoute, now: number): readonly RouteFault[] {
+function listFailures(view: ServicesView, route: ServedRoute, now: number): readonly RouteFailure[] {
   if (findRouteLosses(view, route, route.role, now).some(({ isLast }) => isLast)) return [];
   const { app, backends, problems } = route;
   const lacksPort = backends.length === 0 && !isRolloutActive(view.rolloutOf(app)) && backendsOf(view, app).length > 0;
-  const faults = problems.filter((one): one is typeof one & RouteFault => Object.hasOwn(ROUTE_FAULTS, one.code));
-  return lacksPort ? [...faults, describeMissingPort(route)] : faults;
+  const failures = problems.filter((one): one is typeof one & RouteFailure => Object.hasOwn(ROUTE_FAILURES, one.code));
+  return lacksPort ? [...failures, describeMissingPort(route)] : failures;
 }

@@ -4,7 +4,7 @@ import { groupBy } from '../../../base/group-by.js';
 import { sh } from '../../../base/text/shell-word.js';
 import type { Symptom } from '../../../wire/gen/mesoctl-problems.js';
 import { canNeverStart } from '../../api/messages/queue-messages.js';
-import { routesSubjectOf } from '../../api/messages/route-faults.js';
+import { routesSubjectOf } from '../../api/messages/route-failures.js';
 import { toSymptom } from '../../api/messages/symptom.js';
 import { type FailureOrigin, toAppSymptom } from '../../diagnosis/app-symptom.js';
 import { describeReleaseFailure } from '../../diagnosis/observed-cause.js';

@@ -199,7 +199,11 @@ test.each([
   [undefined, false],
 ])('an ingress that reconnects from the address %s keeps its failed probes: %s', (address, isKept) => {
   const { ingresses } = start(undefined, [{ ...EDGE, address: '10.0.0.1' }]);
-  const probes = { reachedPorts: [80], closedPorts: [{ port: 80, isRefused: true, since: 1 }], certificateFaults: [] };
+  const probes = {
+    reachedPorts: [80],
+    closedPorts: [{ port: 80, isRefused: true, since: 1 }],
+    certificateFailures: [],
+  };
   for (const known of [...ingresses.byId.values()]) ingresses.setProbes(known, probes);
   ingresses.markConnected({ ...EDGE, address });
   expect(ingresses.byId.get(EDGE.id)?.probes).toEqual(isKept ? probes : undefined);

@@ -15,12 +15,12 @@ const STREAM = { latency: [0, 0, 0, 0, 0, 0, 0] };
 const version = (url: string, service = 'web') =>
   shop([app(service, 'serve', {}, { routes: [{ url }], portDefinitions: [{ port: 0, protocol: 'tcp' }] })]);
 const closed = (...ports: number[]) => ({ closedPorts: ports.map((port) => ({ port, isRefused: false, since: 1 })) });
-const faultOf = (host: string) => ({ certificateFaults: [{ host, check: 'host', since: 1 } as const] });
+const failureOf = (host: string) => ({ certificateFailures: [{ host, check: 'host', since: 1 } as const] });
 
 function start(route: string, found: Partial<IngressProbes> = {}, given: Partial<KnownIngress> = {}) {
   const world = new ProjectSimulation();
   expect(world.release(version(route))).toBe('succeeded');
-  const probes = { reachedPorts: [80, 443], closedPorts: [], certificateFaults: [], ...found };
+  const probes = { reachedPorts: [80, 443], closedPorts: [], certificateFailures: [], ...found };
   world.post({ kind: 'ingresses', ingresses: [{ ...EDGE, probes, ...given }] });
   const visit = (seconds: number, more: Partial<TrafficSample> = {}, principal?: string) => {
     const samples = [{ app: '/shop/web', route, requests: 5, failures: 0, latency: [5, 0, 0, 0, 0, 0, 0], ...more }];
@@ -43,8 +43,8 @@ test.each([
   ['the other port is closed', HTTP, closed(443), {}, []],
   ['the port of its redirect is closed', HTTPS, closed(80), {}, ['CRITICAL ingress-blocked']],
   ["another role's ingress is closed", HTTP, closed(80), { roles: ['ads'] }, []],
-  ['its certificate fails', HTTPS, faultOf('shop.test'), {}, ['CRITICAL certificate-invalid']],
-  ["another host's certificate fails", HTTPS, faultOf('ads.test'), {}, []],
+  ['its certificate fails', HTTPS, failureOf('shop.test'), {}, ['CRITICAL certificate-invalid']],
+  ["another host's certificate fails", HTTPS, failureOf('ads.test'), {}, []],
 ])('judges a route if %s', (_, route, found, given, expected) => {
   const { problemsAfter, symptoms } = start(route, found, given);
   expect(problemsAfter(1)).toEqual(expected);

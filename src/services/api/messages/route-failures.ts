@@ -6,14 +6,14 @@ import type { ServiceProblem } from '../../records/problems.js';
 import type { Route, RouteProblem } from '../../records/routes.js';
 
 /** A finding that is also a code of `ServiceProblem` has its symptom already. */
-type FaultCode = Exclude<RouteProblem['code'], ServiceProblem['code']> | 'no-backend';
+type FailureCode = Exclude<RouteProblem['code'], ServiceProblem['code']> | 'no-backend';
 
-export interface RouteFault extends Omit<RouteProblem, 'code'> {
-  readonly code: FaultCode;
+export interface RouteFailure extends Omit<RouteProblem, 'code'> {
+  readonly code: FailureCode;
 }
 
 /** A route that no ingress has ever served is only a warning, because another proxy may serve it. */
-export const ROUTE_FAULTS: Readonly<Record<FaultCode, readonly [Symptom['severity'], predicate: string]>> = {
+export const ROUTE_FAILURES: Readonly<Record<FailureCode, readonly [Symptom['severity'], predicate: string]>> = {
   'no-ingress': ['WARNING', 'have no ingress'],
   'no-port': ['WARNING', 'need a port on which no ingress listens'],
   'no-backend': ['CRITICAL', 'lead to a port that the ingress cannot reach'],
@@ -22,7 +22,7 @@ export const ROUTE_FAULTS: Readonly<Record<FaultCode, readonly [Symptom['severit
   'several-acme': ['WARNING', 'get their certificates from several ingresses'],
 };
 
-export function describeMissingPort({ scheme }: Route): RouteFault {
+export function describeMissingPort({ scheme }: Route): RouteFailure {
   const effect = scheme === 'tcp' ? 'connections are closed' : 'requests get 503';
   return {
     code: 'no-backend',
@@ -31,13 +31,13 @@ export function describeMissingPort({ scheme }: Route): RouteFault {
   };
 }
 
-/** `routes` are those of one app that have the fault. The same fault of several apps of a role forms one problem. */
+/** `routes` are those of one app that have the failure. The same failure of several apps of a role forms one problem. */
 export function toRouteSymptom(
   routes: readonly [Route, ...Route[]],
-  { code, message, remedy }: RouteFault,
+  { code, message, remedy }: RouteFailure,
 ): Omit<Symptom, 'since'> {
   const [{ app, key, role }] = routes;
-  const [severity, predicate] = ROUTE_FAULTS[code];
+  const [severity, predicate] = ROUTE_FAILURES[code];
   const keys = `${key}${routes.length > 1 ? ` and ${routes.length - 1} more` : ''}`;
   return {
     id: `${code}${app}`,
@@ -59,7 +59,7 @@ export function toRouteSymptom(
 }
 
 /** A missing certificate file and the failed probe that follows from it are one problem. */
-export function routesSubjectOf(role: string, code: FaultCode | 'certificate-invalid'): Symptom['subject'] {
+export function routesSubjectOf(role: string, code: FailureCode | 'certificate-invalid'): Symptom['subject'] {
   const isOfCertificate = code === 'no-certificate' || code === 'certificate-invalid';
   return { kind: 'routes', id: `${role}/${isOfCertificate ? 'certificate' : code}` };
 }
