@@ -506,6 +506,18 @@ describe('the problem of failing requests', () => {
     expect(site.symptom).toMatchObject({ recovering: expected });
   });
 
+  test('no longer advises a rollback once the version that it names has been rolled back', () => {
+    const site = serving({}, { judgesReleases: false });
+    site.release(project(web('bad')));
+    site.run(30);
+    expect(site.symptom?.advice?.text).toContain('roll it back');
+    site.request({ action: 'rollback', acceptsDataRisk: false });
+    expect([site.finish(), site.commands]).toEqual(['succeeded', V1]);
+    expect(site.symptom?.title).toContain('after version 2 of shop/web');
+    expect(site.symptom?.advice?.text).toMatch(/^That version has been replaced since/);
+    expect(site.symptom?.advice?.text).not.toContain('roll it back');
+  });
+
   test('names a running migration as the last change', () => {
     const site = serving();
     const next = app('web', 'serve v2', { migrate: 'succeeded' }, ROUTED);
