@@ -112,3 +112,26 @@ test('AgentWatcher keeps the changes that arrive during a snapshot', async () =>
     changed: [{ id: 'a', isAway: undefined, features: { secrets: true } }, { id: 'new' }],
   });
 });
+
+test.for([
+  ['the name of a machine', { machine_name: 'n1' }, { machineName: 'n1' }],
+  ['no machine name that another agent advertises', { machine_name: 'n2' }, { machineName: undefined }],
+  [
+    'since when an agent has missed its pings, in ms',
+    { silent_since: 100 },
+    { silentSince: 100_000, isAway: undefined },
+  ],
+] as const)('AgentWatcher posts %s', async ([, fields, expected]) => {
+  const posted: ServicesEvent[] = [];
+  const stop = new AbortController();
+  const agents = [agent('a', { hostname: '10.0.0.1', ...fields }), agent('b', { hostname: 'n2' })];
+  const operator: AgentWatcherOptions['operator'] = {
+    async *watchInBatches() {
+      yield [event('SUBSCRIBED'), event('SNAPSHOT', { snapshot: { agents } }), event('SNAPSHOT_END')];
+    },
+    call: async () => ({ type: 'GET_MAINTENANCE_SCHEDULE' }),
+  };
+  await new AgentWatcher({ operator, logger: silentLogger, signal: stop.signal, post: (it) => posted.push(it) }).run();
+  stop.abort();
+  expect(posted.at(-1)).toMatchObject({ changed: [{ id: 'a', ...expected }, { id: 'b' }] });
+});
