@@ -205,6 +205,25 @@ it('lists one problem for the running tasks of an agent whose private ports do n
   expect(reportFor('b')).toEqual([]);
 });
 
+it('does not blame a firewall for the unanswered private ports of an agent that has missed a ping', () => {
+  const { agent, harness } = runningPair(['a']);
+  const { advance, list } = leaderOf(harness);
+  const client = harness.agent().connect().register();
+  const [framework_id = ''] = harness.core.view.frameworks.keys();
+  const scope = { role: 'shop', name: 'shop' };
+  const port = { framework_id, task_id: 'a', scope, agent_id: agent.id, ip: '192.0.2.2', port: 80 };
+  const idsAfter = (seconds: number) => {
+    for (let left = seconds; left > 0; left--) {
+      client.frame({ update_agent: { unanswered_ports: [port] } });
+      advance(1);
+    }
+    return list().map(({ id }) => id);
+  };
+  expect(idsAfter(1)).toEqual([`agent/${agent.id}`]);
+  expect(idsAfter(30)).toEqual([`machine/${agent.id}`]);
+  expect(JSON.stringify(list())).not.toContain('NAT');
+});
+
 describe('an agent that advertises loopback', () => {
   const FIX = 'On laptop, restart the agent with an --ip that the other machines reach, and then restart its apps.';
 
