@@ -1,8 +1,9 @@
 /** Releases and problems are judged by what visitors get through the real Traefik, at ten requests a second. */
 import { writeFileSync } from 'node:fs';
-import { createServer } from 'node:net';
+import { get } from 'node:http';
+import { createServer, type Socket } from 'node:net';
 import { execa } from 'execa';
-import { afterAll, beforeAll, expect } from 'vitest';
+import { afterAll, beforeAll, expect, onTestFinished } from 'vitest';
 import type { ProblemList } from '../../src/wire/gen/mesoctl-problems.js';
 import { CLIENTS } from '../failover/network.js';
 import { createSteps } from '../harness/steps.js';
@@ -21,6 +22,20 @@ class Handler(http.server.BaseHTTPRequestHandler):
         except OSError:
             self.send_response(500)
         self.end_headers()
+socketserver.ThreadingTCPServer(('', int(os.environ['PORT_HTTP'])), Handler).serve_forever()`;
+/** Refuses every fifth WebSocket handshake, and keeps the other connections open. Each response names its `VERSION`. */
+const WEBSOCKET_SERVER = `import http.server, itertools, os, socketserver
+handshakes = itertools.count(1)
+class Handler(http.server.BaseHTTPRequestHandler):
+    def do_GET(self):
+        is_accepted = next(handshakes) % 5 != 0
+        self.send_response(101 if is_accepted else 503)
+        self.send_header('Version', os.environ['VERSION'])
+        if is_accepted: self.send_header('Connection', 'Upgrade')
+        if is_accepted: self.send_header('Upgrade', 'websocket')
+        self.end_headers()
+        if is_accepted: self.rfile.read()
+socketserver.ThreadingTCPServer.request_queue_size = 128
 socketserver.ThreadingTCPServer(('', int(os.environ['PORT_HTTP'])), Handler).serve_forever()`;
 const ROUTE = 'http://shop.test';
 const cluster = new MultihostCluster({ masters: 1 });
@@ -236,4 +251,44 @@ step('says that the proxy of a connected ingress hangs, until it responds again'
   await cluster.until('the route has lost its ingress', isReported);
   process.kill(ingress.traefikPid, 'SIGCONT');
   await cluster.until('the route is served', async () => !(await isReported()));
+});
+
+step('keeps an unchanged WebSocket server, although only its refused handshakes have ended', async () => {
+  const deployChat = (version: string) => {
+    const server = { args: ['/usr/bin/python3', '-c', WEBSOCKET_SERVER], env: { VERSION: version } };
+    const web = { ...server, cpus: 0.1, mem: '128M', ports: { http: 0 }, routes: ['http://chat.test'] };
+    writeFileSync(cluster.path('chat.json'), JSON.stringify({ kind: 'project', name: 'chat', services: { web } }));
+    return cluster.run('ann', ['project', 'deploy', '-f', cluster.path('chat.json'), '--timeout', '2m']);
+  };
+  const first = await deployChat('1');
+  expect(first.status, first.stderr).toBe(0);
+  const openSockets: Socket[] = [];
+  let refusals = 0;
+  // Traefik counts a connection when it closes. Those of version 1 close at once, and those of version 2 stay open.
+  const connect = () =>
+    get('http://127.0.0.1', {
+      agent: false,
+      headers: { Host: 'chat.test', Connection: 'Upgrade', Upgrade: 'websocket' },
+    })
+      .on('upgrade', ({ headers }, socket) => {
+        if (headers.version === '2') openSockets.push(socket.on('error', () => undefined));
+        else socket.destroy();
+      })
+      .on('response', (response) => {
+        if (response.resume().headers.version === '2') refusals++;
+      })
+      .on('error', () => undefined);
+  const clients = setInterval(connect, 40);
+  onTestFinished(() => {
+    clearInterval(clients);
+    for (const socket of openSockets) socket.destroy();
+  });
+  await cluster.until('the scheduler has counted 100 handshakes', async () => {
+    const { text } = await cluster.request('ann', cluster.urlOf('m1', 'services', '/metrics/prometheus'));
+    return /chat\.test.*\} [1-9]\d{2,}$/m.test(text);
+  });
+  const { status, stderr, stdout } = await deployChat('2');
+  expect(status, stdout + stderr).toBe(0);
+  await cluster.until('version 2 has refused and accepted handshakes', () => refusals > 0 && openSockets.length > 0);
+  return `version 2 refused ${refusals} handshakes, and has ${openSockets.length} open connections`;
 });
