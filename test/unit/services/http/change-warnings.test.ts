@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import { parseChangeWarnings } from '../../../../src/services/api/headers.js';
 import type { Permissions } from '../../../../src/services/auth/permissions.js';
+import type { TrafficStore } from '../../../../src/services/core/model/traffic-store.js';
 import { appChangeWarnings } from '../../../../src/services/http/change-warnings.js';
 import { FakeServices } from './fake-services.js';
 import { startPort } from './fixture.js';
@@ -34,6 +35,19 @@ test('an update warns only if it makes the image run as root', async () => {
   await put('/v2/apps/web', { ...IMAGE, imageSemantics: 'mesos' });
   expect(await put('/v2/apps/web', { imageSemantics: 'docker' })).toEqual([AS_ROOT]);
   expect(await put('/v2/apps/web', { mem: 64 })).toEqual([]);
+});
+
+test('an update warns if it removes a route that has traffic', async () => {
+  const { ask, services } = await startPort();
+  const route = 'http://shop.test';
+  services.run({ id: '/web', cmd: './serve', portDefinitions: [{ port: 0, name: 'http' }], routes: [route] });
+  const sample = { app: '/web', route, requests: 20, failures: 0, latency: [20, 0, 0, 0, 0, 0, 0] };
+  (services.view.traffic as TrafficStore).add(sample, undefined, false, Date.now());
+  const { headers, status, text } = await ask('PUT', '/v2/apps/web', { routes: ['http://shpo.test'] });
+  expect(status, text).toBe(200);
+  expect(parseChangeWarnings(headers.get('warning') ?? undefined)).toEqual([
+    expect.stringContaining(`removes the route ${route} of web, which had 20 requests`),
+  ]);
 });
 
 test('a job gets the same warnings as an app', async () => {
