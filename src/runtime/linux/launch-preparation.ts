@@ -3,7 +3,6 @@
  * isolators. The supervisor creates everything else.
  */
 import { lstatSync, mkdirSync, readFileSync, readlinkSync } from 'node:fs';
-import { realpath } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { getErrorMessage, MesoError } from '../../base/error.js';
 import { shallowMerge } from '../../base/merged.js';
@@ -15,6 +14,7 @@ import { isExecSession } from '../cgroups/oom-groups.js';
 import type { ContainerSpec } from '../containerizer.js';
 import { DockerLaunchPreparer, type ImageUserSetup, isDockerSpec } from '../docker-semantics/docker-launches.js';
 import type { CgroupPaths, LaunchContribution } from '../isolators/isolator.js';
+import { describeErrno } from '../launcher/failure.js';
 import type { LaunchPlan } from '../launcher/launch-plan.js';
 import { prepareLxcContainer } from '../lxc/prepare-system.js';
 import { isDirectoryImageName } from '../provision/system-image.js';
@@ -29,6 +29,7 @@ import { type UserIds, Users } from '../users/users.js';
 import { isAtOrBelow } from '../util/path-below.js';
 import { prepareContainerVolumes } from '../volumes/container-volumes.js';
 import { FileMountPoints } from '../volumes/file-mount-points.js';
+import { inspectHostPath } from '../volumes/host-access.js';
 import { probeIdMappedMounts } from '../volumes/id-mapped-mounts.js';
 import { LiveVolumes } from '../volumes/live-volumes.js';
 import { requestedVolumes } from '../volumes/requested-volumes.js';
@@ -114,7 +115,7 @@ export class LaunchPreparation {
       const cgroupPaths = { cgroup: cgroups?.own, outerCgroup: isExecSession(spec) ? cgroups?.outer : undefined };
       return buildLaunchPlan(spec, [{ environment }], { ...settings, ...cgroupPaths, joined, userMap, image });
     }
-    await requireDirectoryImageAccess(spec, user);
+    await requireDirectoryImageAccess(spec, user, signal);
     const volumes = requestedVolumes(spec);
     const identity = isDockerSpec(spec) ? await this.docker.identify(spec, user) : undefined;
     const contributions: LaunchContribution[] = identity === undefined ? [] : [identity.contribution];
@@ -140,6 +141,7 @@ export class LaunchPreparation {
         mounts: this.#runtime.isolation.includes('namespaces/mnt'),
         isAgentRoot: this.#runtime.agent.uid === 0,
         creationDirs: this.#options.volumeCreationDirs ?? [],
+        signal,
       }),
     );
     await this.liveVolumes.adopt(spec, !this.#runtime.isolation.includes('namespaces/mnt'));
@@ -304,10 +306,18 @@ export class LaunchPreparation {
 }
 
 /** Throws LAUNCH_FAILED if a system container's image is a host directory that its user cannot reach. */
-async function requireDirectoryImageAccess({ containerInfo }: ContainerSpec, user: UserIds | undefined): Promise<void> {
+async function requireDirectoryImageAccess(
+  { containerInfo }: ContainerSpec,
+  user: UserIds | undefined,
+  signal: AbortSignal,
+): Promise<void> {
   const image = containerInfo?.docker?.image ?? '';
-  if (user !== undefined && isSystemContainer(containerInfo) && isDirectoryImageName(image))
-    await requireSearchPermission(await realpath(image), user, `the image directory '${image}'`);
+  if (user === undefined || !isSystemContainer(containerInfo) || !isDirectoryImageName(image)) return;
+  const what = `the image directory '${image}'`;
+  const found = await inspectHostPath(image, signal);
+  if (typeof found === 'number')
+    throw new MesoError('LAUNCH_FAILED', `${what} cannot be used: ${describeErrno(found)}`);
+  await requireSearchPermission(found.realPath, user, what, { signal });
 }
 
 function persistentDirectories({ volumes = [], within }: ContainerSpec): readonly string[] {

@@ -124,7 +124,7 @@ class LocalImages implements ImageProvisioner {
 
   async #provideDirectory(containerId: string, path: string, signal: AbortSignal): Promise<ProvisionedImage> {
     try {
-      const image = await readDirectoryAsImage(path);
+      const image = await readDirectoryAsImage(path, signal);
       this.#uses.hold(containerId, path, image);
       return await this.#uses.prepare(containerId, image, signal);
     } catch (error) {

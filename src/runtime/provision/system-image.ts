@@ -2,7 +2,7 @@
  * Images for system containers, which run init instead of the image's command. The image may be a host directory, as
  * created by LXC or debootstrap; containers never modify it.
  */
-import { stat } from 'node:fs/promises';
+import { inspectHostPath } from '../volumes/host-access.js';
 import { ImageFailure } from './image-source.js';
 import type { PulledImage } from './pull-messages.js';
 
@@ -17,10 +17,10 @@ export function isDirectoryImageName(name: string): boolean {
 }
 
 /** Returns a single-layer image backed by the directory at `path`. Throws ImageFailure if it is not a directory. */
-export async function readDirectoryAsImage(path: string): Promise<PulledImage> {
-  const stats = await stat(path).catch(() => undefined);
-  if (stats?.isDirectory() !== true) throw new ImageFailure('is not a directory on this host');
-  const { gid, mode, uid } = stats;
-  const directories = [{ path: '', mode: mode & 0o7777, uid, gid }];
+export async function readDirectoryAsImage(path: string, signal: AbortSignal): Promise<PulledImage> {
+  const found = await inspectHostPath(path, signal);
+  if (typeof found === 'number' || !found.isDirectory) throw new ImageFailure('is not a directory on this host');
+  const { gid, permissions: mode, uid } = found;
+  const directories = [{ path: '', mode, uid, gid }];
   return asSystemImage({ digest: '', layers: [path], bytes: 0, directories, runtime: { environment: {} } });
 }

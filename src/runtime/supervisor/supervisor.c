@@ -4,6 +4,7 @@
  * - `--probe CGROUP DIR`: probes kernel features (probe.c)
  * - `--ids DIR...`: probes idmapped mounts (probe.c)
  * - `--search UID GIDS DIR...`: probes a user's search permission (probe.c)
+ * - `--inspect PATH...`, `--mkdir DIR IDS... NAME...`: resolve and create a task's host paths (host-paths.c)
  * - `--projects`: manages project quotas (project-quotas.c)
  * - `--nodes`: creates extended attributes and device nodes in image layers (layer-nodes.c)
  * - `--networks DIR`: manages network namespaces (netns.c)
@@ -22,6 +23,7 @@
 #include "docker-output.h"
 #include "network/docker-ports.h"
 #include "freeze.h"
+#include "filesystem/host-paths.h"
 #include "launcher.h"
 #include "filesystem/layer-nodes.h"
 #include "network/listeners.h"
@@ -44,6 +46,8 @@ int main(int argc, char *argv[]) {
   if (argc >= 2 && strcmp(argv[1], "--probe") == 0) return probe(argc > 2 ? argv[2] : "", argc > 3 ? argv[3] : "");
   if (argc >= 2 && strcmp(argv[1], "--ids") == 0) return probe_ids(argv + 2);
   if (argc >= 4 && strcmp(argv[1], "--search") == 0) return probe_search(argv + 2);
+  if (argc >= 2 && strcmp(argv[1], "--inspect") == 0) return inspect_paths(argv + 2);
+  if (argc >= 6 && strcmp(argv[1], "--mkdir") == 0) return make_directories(argv + 2);
   if (argc >= 2 && strcmp(argv[1], "--nodes") == 0) return serve_nodes();
   if (argc >= 2 && strcmp(argv[1], "--projects") == 0) return serve_projects();
   if (argc >= 2 && strcmp(argv[1], "--disk") == 0) return serve_disk();

@@ -43,6 +43,8 @@ interface VolumeContext {
   readonly hostUser: UserIds | undefined;
   /** See `LinuxContainerizerOptions.imageDirs`. */
   readonly imageDirs: readonly string[];
+  /** Cancels the launch. */
+  readonly signal: AbortSignal;
 }
 
 /** Prepares the persistent volumes and those from `requestedVolumes`, and returns their mounts. Throws LAUNCH_FAILED. */
@@ -60,6 +62,7 @@ export async function prepareContainerVolumes(
     owner,
     containerUser,
     fileMountPoints,
+    signal,
     toHostOwner,
     topDir,
   }: VolumeContext,
@@ -82,6 +85,7 @@ export async function prepareContainerVolumes(
     devices: spec.root === undefined,
     hostUser,
     createsMissing: spec.docker !== undefined,
+    signal,
   };
   const given = new Map(contributions.flatMap(({ volumeSources }) => [...(volumeSources ?? [])]));
   const checked = new Map(contributions.flatMap(({ checkedDirectories }) => [...(checkedDirectories ?? [])]));
@@ -104,9 +108,10 @@ export async function prepareContainerVolumes(
     const isDriverVolume = given.has(wanted);
     const teamPolicy = isDriverVolume ? undefined : spec.team?.policy;
     if (path === undefined) return resolveSandboxVolume(spec, volume) ?? notFound(volume);
-    const source = await resolveOrCreateHostPath(path, { ...rules, isDriverVolume, readOnly, teamPolicy });
+    const own = { ...rules, isDriverVolume, readOnly, teamPolicy };
+    const { isDirectory, realPath: source } = await resolveOrCreateHostPath(path, own);
     const isPrivate = teamPolicy !== undefined && !grantsHostPath(teamPolicy, source, true);
-    return { source, containerPath, readOnly, isHostPath: true, isDriverVolume, isPrivate };
+    return { source, containerPath, readOnly, isHostPath: true, isDirectory, isDriverVolume, isPrivate };
   };
   const found: ResolvedVolume[] = persistent.map((volume) => ({ ...volume, isPersistent: true }));
   // Resolve sequentially, because a volume may refer to a directory that an earlier one creates.

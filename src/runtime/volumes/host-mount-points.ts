@@ -8,12 +8,13 @@
  * - Paths that the supervisor still uses cannot be covered: the kernel's file systems and the way to the sandbox.
  * - A task that is not root runs with no_new_privs. Otherwise `su` would read the task's own /etc/passwd.
  */
-import { realpath } from 'node:fs/promises';
-import { getErrorMessage, MesoError } from '../../base/error.js';
+import { MesoError } from '../../base/error.js';
 import { isRejection } from '../../base/rejection.js';
 import { MS_BIND, MS_NODEV, MS_NOEXEC, MS_NOSUID, MS_RDONLY, MS_REC } from '../isolators/namespaces/clone-flags.js';
+import { describeErrno } from '../launcher/failure.js';
 import type { MountStep } from '../launcher/launch-plan.js';
 import { isAtOrBelow } from '../util/path-below.js';
+import { inspectHostPath, inspectHostPaths, listAncestors } from './host-access.js';
 import { checkHostMountPoint, isKernelPath, STAGING_DIR } from './requested-volumes.js';
 import { validateNoMountOverlap } from './volume.js';
 import type { ResolvedVolume } from './volume-mounts.js';
@@ -30,6 +31,7 @@ export interface StagedVolumes {
 interface MountPointRules {
   readonly sandboxDir: string;
   readonly hiddenDirs: readonly string[];
+  readonly signal: AbortSignal;
 }
 
 /**
@@ -45,12 +47,13 @@ export async function stageHostMounts(
   const mounts: MountStep[] = [];
   let replacesHostFiles = false;
   for (const volume of volumes.filter(({ containerPath }) => containerPath.startsWith('/'))) {
-    const target = await realpath(volume.containerPath).catch((error: unknown) => {
-      throw mountPointError(volume, `must exist on the host if the container has no image: ${getErrorMessage(error)}`);
-    });
+    const found = await inspectHostPath(volume.containerPath, rules.signal);
+    if (typeof found === 'number')
+      throw mountPointError(volume, `must exist on the host if the container has no image: ${describeErrno(found)}`);
+    const target = found.realPath;
     const isSamePath = volume.isHostPath === true && volume.source === target;
     // The path is already visible in the container. Mesos skips the mount in this case, even for mode RO.
-    if (isSamePath && (!volume.readOnly || isKernelPath(target) || (await leadsTo(target, sandboxDir)))) continue;
+    if (isSamePath && (!volume.readOnly || isKernelPath(target) || (await isAboveSandbox(target, rules)))) continue;
     await checkTarget(volume, target, rules);
     const inside = `${STAGING_DIR}/${mounts.length}`;
     staged.push({ ...volume, containerPath: inside });
@@ -71,15 +74,16 @@ async function checkTarget(volume: ResolvedVolume, target: string, rules: MountP
   if (isRejection(checked)) throw new MesoError('LAUNCH_FAILED', checked.message);
   if (rules.hiddenDirs.some((directory) => isAtOrBelow(target, directory)))
     throw mountPointError(volume, 'is hidden from tasks');
-  if (await leadsTo(target, rules.sandboxDir)) throw mountPointError(volume, 'would cover the sandbox');
+  if (await isAboveSandbox(target, rules)) throw mountPointError(volume, 'would cover the sandbox');
 }
 
-/** Whether `path` passes through `directory`, by its name or by a symbolic link. */
-async function leadsTo(directory: string, path: string): Promise<boolean> {
-  const parts = path.split('/');
-  const prefixes = parts.map((_, i) => parts.slice(0, i + 1).join('/')).slice(1);
-  const resolved = await Promise.all(prefixes.map((prefix) => realpath(prefix)));
-  return resolved.some((prefix) => isAtOrBelow(prefix, directory));
+/** Whether the path of the sandbox passes through `directory`, by its name or by a symbolic link. */
+async function isAboveSandbox(directory: string, { sandboxDir, signal }: MountPointRules): Promise<boolean> {
+  const prefixes = await inspectHostPaths([...listAncestors(sandboxDir).slice(1), sandboxDir], signal);
+  return prefixes.some((prefix) => {
+    if (typeof prefix === 'object') return isAtOrBelow(prefix.realPath, directory);
+    throw new MesoError('LAUNCH_FAILED', `cannot resolve the sandbox ${sandboxDir}: ${describeErrno(prefix)}`);
+  });
 }
 
 /** Hides the staged volumes, so that a task that cleans its sandbox does not delete their files. */

@@ -6,6 +6,7 @@ import { chmod, stat } from 'node:fs/promises';
 import type { Owner } from '../sandbox/mkdir-beneath.js';
 import { isSubordinateId } from '../users/user-map.js';
 import type { UserIds } from '../users/users.js';
+import { inspectHostPaths } from './host-access.js';
 
 const CLOSED = 0o700;
 const OPEN = 0o755;
@@ -30,12 +31,18 @@ export async function allowVolumeAccess(directories: readonly string[]): Promise
 }
 
 /**
- * Returns the directory of the persistent volume that contains `path`. Returns undefined if there is none, or if access
+ * Returns the persistent volume that contains the host path `path`. Returns undefined if there is none, or if access
  * to the `volumes/roles` directory above the volume is not restricted.
  */
-export async function findRestrictedVolume(path: string): Promise<string | undefined> {
-  const [volume, roles] = BELOW_ROLES.exec(path) ?? [];
-  return roles !== undefined && (await modeOf(roles).catch(() => undefined)) === CLOSED ? volume : undefined;
+export async function findRestrictedVolume(
+  path: string,
+  signal: AbortSignal | undefined,
+): Promise<{ readonly directory: string; readonly owner: Owner } | undefined> {
+  const [directory, roles] = BELOW_ROLES.exec(path) ?? [];
+  if (directory === undefined || roles === undefined) return undefined;
+  const [parent, volume] = await inspectHostPaths([roles, directory], signal);
+  if (typeof parent !== 'object' || (parent.permissions & 0o777) !== CLOSED) return undefined;
+  return { directory, owner: typeof volume === 'object' ? volume : { uid: 0, gid: 0 } };
 }
 
 /** Whether a file belongs to `user`, or to a user of its containers. */

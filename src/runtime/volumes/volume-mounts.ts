@@ -27,7 +27,7 @@ export interface ResolvedVolume extends ContainerVolume {
   readonly isPersistent?: boolean | undefined;
   /** Whether a volume driver or CSI plugin has mounted it. */
   readonly isDriverVolume?: boolean | undefined;
-  /** Whether the source is known to be a directory, so that the agent need not access it. */
+  /** Whether the source is a directory. It is set for each host path, because the agent must not access those. */
   readonly isDirectory?: boolean | undefined;
   /** Whether the source is a secret file, which tasks cannot reach otherwise. */
   readonly isSecret?: boolean | undefined;

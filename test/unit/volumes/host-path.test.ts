@@ -16,7 +16,9 @@ describe('a host volume below volumes/roles', () => {
   const { gid, uid } = statSync(roles);
   const other = { uid: uid + 1, gid: gid + 1, groups: [] };
   const find = (path: string, hostUser: UserIds | undefined) =>
-    resolveOrCreateHostPath(join(roles, path), { creationDirs: [], hiddenDirs: [], devices: true, hostUser });
+    resolveOrCreateHostPath(join(roles, path), { creationDirs: [], hiddenDirs: [], devices: true, hostUser }).then(
+      ({ realPath }) => realPath,
+    );
   beforeEach(() => chmodSync(roles, 0o700));
 
   it.each(['db', 'db/data', 'db/data/base', 'link'])('is refused to another user: %s', async (path) => {

@@ -17,6 +17,7 @@ import { beforeEach, describe, expect, it } from 'vitest';
 import { isRejection } from '../../../src/base/rejection.js';
 import { findDeniedVolumeAction, mayImportSetuid } from '../../../src/daemon/agent/auth/volume-rules.js';
 import type { Exchange } from '../../../src/http/exchange.js';
+import { makeHostDirectories } from '../../../src/runtime/volumes/host-access.js';
 import { type HostPathRules, resolveOrCreateHostPath } from '../../../src/runtime/volumes/host-path.js';
 import { hostPathOf } from '../../../src/runtime/volumes/requested-volumes.js';
 import { allowVolumeAccess, restrictVolumeAccess } from '../../../src/runtime/volumes/volume-access.js';
@@ -40,7 +41,7 @@ describe('a host path', () => {
       hiddenDirs: [at('private'), at('hidden')],
       devices: false,
       ...rules,
-    });
+    }).then(({ realPath }) => realPath);
   const refusal = (text: string) => ({ code: 'LAUNCH_FAILED', message: expect.stringContaining(text) });
 
   beforeEach(() => {
@@ -82,6 +83,18 @@ describe('a host path', () => {
 
   it.each(['hidden-not', 'file', 'allowed/new/deep'])('is accepted: %s', async (path) => {
     expect([await resolve(at(path)), existsSync(at(path))]).toEqual([at(path), true]);
+  });
+
+  it.each(['with space', 'with\nline', '0 0 0 0'])(
+    'keeps the name %j when it is created and resolved',
+    async (name) => {
+      expect(await resolve(at(`allowed/${name}/x`))).toBe(at(`allowed/${name}/x`));
+    },
+  );
+
+  it('is created below a creation directory that is a link', async () => {
+    symlinkSync('data', at('allowed'));
+    expect(await resolve(at('allowed/new'))).toBe(at('data/new'));
   });
 
   it('may be a device only if the container has no image', async () => {
@@ -127,6 +140,17 @@ describe('a host path', () => {
   });
 });
 
+it.each([
+  ['has been replaced by a link', 'link', 0, 'symbolic links are not followed'],
+  ['has been given another owner', 'data', 1, 'EPERM'],
+])('nothing is created below a checked directory that %s', async (_, top, offset, message) => {
+  mkdirSync(at('data'));
+  symlinkSync('data', at('link'));
+  const uidOfTop = statSync(scratch).uid + offset;
+  await expect(makeHostDirectories({ top: at(top), uidOfTop, relativePath: 'new' })).rejects.toThrow(message);
+  expect(existsSync(at('data/new'))).toBe(false);
+});
+
 describe('volumes/roles', () => {
   const modeOf = (path: string) => statSync(at(path)).mode & 0o777;
   const volumes = () => ['work/volumes/roles/db/data', 'mount/volumes/roles/a/b/disk'].map(at);
@@ -150,7 +174,7 @@ describe('volumes/roles', () => {
     chownSync(own, hostUser.uid, hostUser.gid);
     chmodSync(at('work/volumes/roles'), 0o700);
     const rules = { creationDirs: [], hiddenDirs: [], devices: false, hostUser };
-    expect(await resolveOrCreateHostPath(own, rules)).toBe(own);
+    expect(await resolveOrCreateHostPath(own, rules)).toMatchObject({ realPath: own });
     await expect(resolveOrCreateHostPath(other, rules)).rejects.toThrow('persistent volumes of other users');
   });
 
