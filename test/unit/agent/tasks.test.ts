@@ -345,6 +345,20 @@ describe('a kill', () => {
     expect(statesOf(agent.drain())).toEqual(['TASK_STARTING', 'TASK_KILLING', 'TASK_KILLED']);
   });
 
+  test('destroys a released launch that has not completed when its grace period ends', () => {
+    const agent = new CoreHarness();
+    agent.frame(runTasks([taskInfo('t1')]));
+    const containerId = agent.lastLaunch();
+    agent.post({ kind: 'container-starting', checkpoint: containerCheckpoint(containerId) });
+    agent.kill('t1', 5_000);
+    agent.advance(4_999);
+    expect(agent.take('destroy-container')).toHaveLength(0);
+    agent.advance(1);
+    expect(agent.take('destroy-container')).toMatchObject([{ containerId }]);
+    agent.post({ kind: 'container-launch-failed', containerId, message: 'killed' });
+    expect(statesOf(agent.drain()).at(-1)).toBe('TASK_KILLED');
+  });
+
   test('is checkpointed before the signal is sent', () => {
     const agent = new CoreHarness();
     agent.start('t1');

@@ -55,6 +55,7 @@ export function onContainerStarting(
     return;
   }
   container.networks = networks;
+  container.isReleased = true;
   out.persist({ kind: 'put-container', container: toContainerRow(record) }, 'process');
   out.emit({ type: 'afterPersist', kind: 'release-launch', containerId: record.containerId });
 }

@@ -45,6 +45,7 @@ export function killContainer(context: TaskContext, container: ContainerRun, req
   } else if (container.phase === 'launching') {
     logDestruction(context, container, 'aborting the launch of an executor or task');
     out.emit({ type: 'now', kind: 'abort-launch', containerId: container.id });
+    if (hasProcesses(container)) armDeadline(context, container);
   } else beginKill(context, container);
 }
 
@@ -128,7 +129,7 @@ export function onSigtermSent(context: TaskContext, containerId: string): void {
 
 /** Destroys the container when its grace period expires, or retries an earlier destruction. */
 export function onKillDeadline(context: TaskContext, container: ContainerRun): void {
-  if (container.phase !== 'running' || (awaitsSignal(container) && !isShutdownDeferred(context, container))) return;
+  if (!hasProcesses(container) || (awaitsSignal(container) && !isShutdownDeferred(context, container))) return;
   const { now, out, timers } = context;
   const { kill } = container;
   if (kill !== undefined && kill.deadlineAtMs > kill.startedAtMs && kill.graceExpired !== true) {
@@ -170,7 +171,12 @@ function shortenGracePeriod(context: TaskContext, container: ContainerRun, reque
   const isSooner = deadlineAtMs < kill.deadlineAtMs;
   container.kill = { ...kill, cause, deadlineAtMs };
   saveKill(context, container);
-  if (container.phase === 'running' && isSooner) armDeadline(context, container);
+  if (hasProcesses(container) && isSooner) armDeadline(context, container);
+}
+
+/** A released launch cannot be aborted, and never completes if its program or a mount is on a share that hangs. */
+function hasProcesses({ isReleased, phase }: ContainerRun): boolean {
+  return phase === 'running' || (phase === 'launching' && isReleased);
 }
 
 function saveKill({ out, state }: TaskContext, container: ContainerRun): void {

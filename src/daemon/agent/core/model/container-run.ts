@@ -35,6 +35,8 @@ export interface ContainerRun extends ContainerView {
   waits: boolean;
   kill: KillIntent | undefined;
   killTimer: TimerHandle | undefined;
+  /** Whether its launch may run the command, so that it can no longer be aborted. */
+  isReleased: boolean;
 }
 
 type Ids = Pick<ContainerRun, 'id' | 'frameworkId' | 'executorId'> & Partial<Pick<ContainerRun, 'parentId'>>;
@@ -52,6 +54,7 @@ export function createContainerRun(ids: Ids): ContainerRun {
     waits: false,
     kill: undefined,
     killTimer: undefined,
+    isReleased: false,
   };
 }
 
