@@ -33,7 +33,7 @@ export function sniffConnection(socket: Socket, serve: (socket: Socket) => void,
     socket.off('readable', onReadable).off('end', destroySocket).off('close', cleanUp);
   };
   const onReadable = () => {
-    const bytes = socket.read() as Buffer | null;
+    const bytes = socket.read(socket.readableLength) as Buffer | null;
     if (bytes === null) return;
     if (seen === undefined) timer.refresh();
     seen = seen === undefined ? bytes : Buffer.concat([seen, bytes]);

@@ -53,7 +53,8 @@ export function afterDeferredReads(then: () => void): void {
 
 /** Pauses the socket and returns its buffered input. An `error` listener needs this, because a failed socket emits no more. */
 export function takeUndeliveredInput(socket: Readable): Buffer {
-  return (socket.pause().read() as Buffer | null) ?? Buffer.alloc(0);
+  // Without a size, `read` returns only the first chunk.
+  return (socket.pause().read(socket.readableLength) as Buffer | null) ?? Buffer.alloc(0);
 }
 
 function runIfBudgetLeft(run: () => void): void {

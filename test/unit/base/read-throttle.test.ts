@@ -8,6 +8,7 @@ import {
   countDeferredReads,
   deferReadIfBusy,
   READ_TIME_PER_TICK_MS,
+  takeUndeliveredInput,
 } from '../../../src/base/system/read-throttle.js';
 import { DEFAULT_LINK_LIMITS } from '../../../src/daemon/link/link-protocol.js';
 import { RecordConnection } from '../../../src/daemon/link/record-connection.js';
@@ -68,6 +69,12 @@ it('counts waiting sockets, and runs a later event after all their input', async
   expect(countDeferredReads()).toBe(2);
   expect(await new Promise((resolve) => afterDeferredReads(() => resolve(log.join())))).toBe('0a,0b,1a,1b');
   expect(countDeferredReads()).toBe(0);
+});
+
+it('takes every chunk of undelivered input', () => {
+  const stream = new PassThrough();
+  for (const text of ['ab', 'cd', 'ef']) stream.push(text);
+  expect([takeUndeliveredInput(stream), takeUndeliveredInput(stream)].map(String)).toEqual(['abcdef', '']);
 });
 
 it('a link defers only the chunk that completes a record, and delivers it if the socket then fails', async () => {

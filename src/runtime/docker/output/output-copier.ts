@@ -31,7 +31,7 @@ export async function startCopier(connection: Duplex, hasTerminal: boolean, opti
   await rm(recordPath, { force: true });
   const file = await open(recordPath, 'ax', 0o600);
   try {
-    const head: Buffer | null = connection.read();
+    const head: Buffer | null = connection.read(connection.readableLength);
     const stdio = ['pipe', 'ignore', 'ignore', connection, file.fd] as const;
     const child = startProcess(getSupervisorPath(), args, { stdio: [...stdio], environment: {}, detached: true });
     connection.destroy();
