@@ -119,9 +119,10 @@ function takeCode(): string | undefined {
   return code;
 }
 
+/** Uses `window`, because this module also loads in Node, whose own `localStorage` prints a warning. */
 function loadSession(): Session | undefined {
   try {
-    return (JSON.parse(localStorage.getItem(STORAGE_KEY) ?? 'null') as Session | null) ?? undefined;
+    return (JSON.parse(window.localStorage.getItem(STORAGE_KEY) ?? 'null') as Session | null) ?? undefined;
   } catch {
     return undefined;
   }
@@ -130,8 +131,8 @@ function loadSession(): Session | undefined {
 function storeSession(next: Session | undefined): void {
   session = next;
   try {
-    if (next === undefined) localStorage.removeItem(STORAGE_KEY);
-    else localStorage.setItem(STORAGE_KEY, JSON.stringify(next));
+    if (next === undefined) window.localStorage.removeItem(STORAGE_KEY);
+    else window.localStorage.setItem(STORAGE_KEY, JSON.stringify(next));
   } catch {
     // localStorage is unavailable, so the session lasts only until the page is closed.
   }

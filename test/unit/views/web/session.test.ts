@@ -49,3 +49,12 @@ it('a failed sign-out deletes the session key and reports the failure', async ()
   expect(currentSession()).toBeUndefined();
   expect(currentAccessState()).toMatchObject({ kind: 'signed-out', error: expect.stringContaining('did not confirm') });
 });
+
+it("stores the session in the window's localStorage, not in Node's, which prints a warning", async () => {
+  const [ofWindow, ofNode] = [{ setItem: vi.fn() }, { setItem: vi.fn() }];
+  vi.stubGlobal('window', { localStorage: ofWindow });
+  vi.stubGlobal('localStorage', ofNode);
+  vi.stubGlobal('fetch', async () => Response.json({ key: 'k' }));
+  await signIn({ token: 't' });
+  expect([ofWindow.setItem.mock.calls, ofNode.setItem.mock.calls]).toEqual([[['mesoctl-session', '{"key":"k"}']], []]);
+});
