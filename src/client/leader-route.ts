@@ -8,6 +8,7 @@
  * - Every attempt has a timeout. Unreachable masters fail within a short fixed time, so a wrong address is noticed
  *   quickly.
  * - A master that could not be connected in time gets more time on the next attempt.
+ * - One reset connection does not make an address unreachable, because a load balancer may pick another master next.
  */
 
 import { nextBackoffMs } from '../base/backoff.js';
@@ -56,6 +57,8 @@ const SLOW_CONNECT_MS = 1_500;
 const MAX_HANDSHAKE_MS = 8_000;
 /** How long to keep retrying with longer connect timeouts while no master has responded. */
 const MAX_SLOW_ROUNDS_MS = 4_000;
+/** Further rounds after a reset. A round-robin load balancer thereby gets past two failed masters. */
+const MAX_RESET_RETRIES = 2;
 /** A master that leaves a request unanswered for this long is tried last by other requests. */
 const OVERDUE_MS = 400;
 /** Limit on consecutive redirects. Each names the leader, so a longer chain means that the masters disagree. */
@@ -68,6 +71,8 @@ interface FailedAttempt {
   readonly isAlive: boolean;
   /** True if the master may only be slow, and its next attempt has a longer timeout. */
   readonly getsMoreTime?: boolean | undefined;
+  /** True if the server accepted the connection and closed it without a response. */
+  readonly wasReset?: boolean | undefined;
   /** Set if the server's certificate failed verification. */
   readonly untrustedServer?: UntrustedServer | undefined;
 }
@@ -116,13 +121,14 @@ export class LeaderRoute {
    */
   async send(request: RoutedRequest): Promise<HttpResponse> {
     const startedMs = systemClock.now().monotonicMs;
-    for (;;) {
+    for (let resets = 0; ;) {
       const failures: FailedAttempt[] = [];
       const response = await this.#round(request, failures);
       if (response !== undefined) return response;
       const waitedMs = systemClock.now().monotonicMs - startedMs;
       if (!failures.some(({ isAlive }) => isAlive)) {
         if (waitedMs < MAX_SLOW_ROUNDS_MS && failures.some(({ getsMoreTime }) => getsMoreTime)) continue;
+        if (failures.some(({ wasReset }) => wasReset) && ++resets <= MAX_RESET_RETRIES) continue;
         throw noMaster(failures);
       }
       if (waitedMs + LEADER_POLL_MS > this.#leaderTimeoutMs) throw noLeader(failures, waitedMs);
@@ -195,7 +201,9 @@ export class LeaderRoute {
       if (getsMoreTime) this.#longerConnectMs.set(name, nextMs);
       if (error.maybeSeen && !request.isRepeatable) throw connectionFailureToError(error, request.what, false);
       const untrustedServer = error.cause instanceof UntrustedServer ? error.cause : undefined;
-      failures.push({ address, reason: error.reason, isAlive: false, getsMoreTime, untrustedServer });
+      const code = (error.cause as NodeJS.ErrnoException | undefined)?.code;
+      const wasReset = code === 'ECONNRESET' || code === 'EPIPE';
+      failures.push({ address, reason: error.reason, isAlive: false, getsMoreTime, untrustedServer, wasReset });
       return undefined;
     } finally {
       this.#inFlight.delete(attempt);

@@ -85,3 +85,22 @@ it.each([
   await client.call(call).catch(() => undefined);
   expect([first.sockets.length, second.sockets.length]).toEqual([2, count]);
 });
+
+it.each([
+  [{ type: 'GET_AGENTS' } as const, 2, 'succeeded', 3],
+  [{ type: 'GET_AGENTS' } as const, 3, 'NO_MASTER', 3],
+  [TEARDOWN, 1, 'OUTCOME_UNKNOWN', 1],
+])('%j at one address that resets %i connections: %s after %i attempts', async (call, resets, outcome, attempts) => {
+  let count = 0;
+  const balancer = await FakeMaster.start((_, response) => {
+    if (++count <= resets) response.socket?.resetAndDestroy();
+    else response.writeHead(202, { 'Content-Length': 0 }).end();
+  });
+  open.push(balancer);
+  const client = operatorOf({ host: '127.0.0.1', port: balancer.port });
+  const result = await client.call(call).then(
+    () => 'succeeded',
+    (error: { readonly code: string }) => error.code,
+  );
+  expect([result, count]).toEqual([outcome, attempts]);
+});
