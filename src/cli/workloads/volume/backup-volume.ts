@@ -62,9 +62,10 @@ export async function listBackups(
   if (flags['env-file'] !== undefined) {
     // Matches by name without contacting the cluster, because the app or the whole cluster may be gone.
     const partsOf = (name: string) => `/${name.split(/[/:]/).filter(Boolean).join('/')}/`;
-    const all = await (await openWithFile(flags['env-file'])).snapshots();
+    const console = openConsole({ quiet: flags.quiet });
+    const all = await (await openWithFile(flags['env-file'], console)).snapshots();
     return print(rowsOf(all.filter(({ app, isComplete }) => isComplete && partsOf(app).includes(partsOf(reference)))), {
-      console: openConsole({ quiet: flags.quiet }),
+      console,
       nowMs: Date.now,
     });
   }

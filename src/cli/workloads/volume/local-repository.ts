@@ -7,13 +7,14 @@ import { readResticSettings } from '../../../runtime/volumes/backup/restic-setti
 import { parseSecretReference, type SecretReference } from '../../../security/secrets/secret-rules.js';
 import { callSecretsApi } from '../../../views/operations/secrets.js';
 import { type BackupScope, noBackupKeyError } from '../../../views/operations/volumes/backup-scope.js';
+import type { Console } from '../../shared/output/console.js';
 import type { CliVolumeCatalog } from './volume-catalog.js';
 
-export async function openWithFile(path: string): Promise<Restic> {
+export async function openWithFile(path: string, console: Console): Promise<Restic> {
   const text = await readFile(path, 'utf8').catch((error: unknown) => {
     throw new MesoError('BAD_INPUT', `cannot read ${path}: ${describeSystemError(error)}`);
   });
-  return new Restic(readResticSettings(text));
+  return new Restic(readResticSettings(text), { log: console.printMessage });
 }
 
 /**
@@ -26,5 +27,6 @@ export async function openWithSecret(scope: BackupScope, { cluster }: CliVolumeC
   const { value } = await callSecretsApi(cluster, (options) => cluster.client.readSecret(reference, options));
   const restriction =
     "A secret cannot use this machine's files, programs or credentials: pass the settings with --env-file";
-  return new Restic(readResticSettings(Buffer.from(value).toString(), restriction));
+  const settings = readResticSettings(Buffer.from(value).toString(), restriction);
+  return new Restic(settings, { log: cluster.console.printMessage });
 }

@@ -30,7 +30,7 @@ export function restoreVolumes(reference: string, id: string | undefined, flags:
     const scope = await resolveBackupScope(reference, catalog, { isDestructive: replace });
     const restic = await (file === undefined
       ? openWithSecret(await findSourceScope(scope, flags, catalog), catalog)
-      : openWithFile(file));
+      : openWithFile(file, catalog.cluster.console));
     const restore = await prepareRestore({ ...flags, id, reference }, scope, restic);
     requireUnusedTargets(restore);
     return runTransfer(`Restoring ${scope.name}`, catalog.cluster, async (transfer) => {

@@ -38,7 +38,7 @@ async function main(signal: AbortSignal): Promise<void> {
   if (/^(local:)?[^/:][^:]*$/.test(settings.RESTIC_REPOSITORY ?? ''))
     throw new Error('RESTIC_REPOSITORY is a relative path, which would be deleted with the sandbox: use a URL');
   // Kill restic when this process exits. Otherwise restic would see EOF on stdin and save a truncated archive.
-  const restic = new Restic(settings, { signal, start: startProcessTiedToParent });
+  const restic = new Restic(settings, { log, signal, start: startProcessTiedToParent });
   if (read) {
     const { snapshotId } = JSON.parse(read) as BackupRead;
     return snapshotId === undefined

@@ -2,6 +2,7 @@
 import { once } from 'node:events';
 import type { Readable, Writable } from 'node:stream';
 import { text } from 'node:stream/consumers';
+import { stripVTControlCharacters } from 'node:util';
 import { MesoError } from '../../../base/error.js';
 import { groupBy } from '../../../base/group-by.js';
 import { formatElapsedMs } from '../../../base/text/format.js';
@@ -33,6 +34,16 @@ export const QUERY_TIMEOUT_MS = 3 * 60_000;
 const WORK_TIMEOUT_MS = 24 * 3_600_000;
 /** Time for an interrupted restic to remove its lock. */
 const INTERRUPT_GRACE_MS = 10_000;
+/** Time for restic to exit after it has written to stderr. If it is still running then, its output becomes a warning. */
+const WARNING_DELAY_MS = 2_000;
+const TIMEOUT_ADVICE = "Check the server, and the repository's address and keys in restic's settings.";
+
+interface ResticOptions {
+  readonly signal?: AbortSignal;
+  readonly start?: typeof startProcess;
+  /** Receives at most one warning for each run of restic. */
+  readonly log?: (line: string) => void;
+}
 
 /** Returns the argument of `--tag`. As a filter, it matches the snapshots that have all of these values. */
 export function formatTags(values: Readonly<Record<string, boolean | number | string | undefined>>): string {
@@ -76,7 +87,7 @@ export function mayBe(error: unknown, status: number): boolean {
 export class Restic {
   constructor(
     private readonly settings: ResticSettings,
-    private readonly options: { readonly signal?: AbortSignal; readonly start?: typeof startProcess } = {},
+    private readonly options: ResticOptions = {},
   ) {}
 
   /** Runs restic and returns its stdout. */
@@ -144,7 +155,7 @@ export class Restic {
   }
 
   #start(args: readonly string[], timeoutMs: number) {
-    const { signal, start = startProcess } = this.options;
+    const { log, signal, start = startProcess } = this.options;
     signal?.throwIfAborted();
     const { HOME = '/', PATH = '/usr/bin:/bin', SSH_AUTH_SOCK = '', TMPDIR = '/tmp' } = process.env;
     // Inherit a network variable only if the settings do not define it in upper or lower case. restic reads both
@@ -159,6 +170,12 @@ export class Restic {
     const environment = { ...inherited, GOMAXPROCS: '2', ...this.settings, TZ: 'UTC' };
     const child = start('/usr/bin/env', ['restic', '--no-cache', ...args], { cwd: '.', environment, stdio: 'pipe' });
     const stderr = captureStderrTail(child, 64 * 1024);
+    const readErrors = () => redact(unwrapErrors(stripVTControlCharacters(stderr())), this.settings).slice(-2_000);
+    const warn = () => log?.(`Warning: restic ${args[0]} is still running, but has reported: ${readErrors()}`);
+    let warningTimer: NodeJS.Timeout | undefined;
+    child.stderr?.once('data', () => {
+      if (!child.killed) warningTimer = setTimeout(warn, WARNING_DELAY_MS);
+    });
     const closed = once(child, 'close');
     const stop = async () => {
       child.kill('SIGINT');
@@ -175,8 +192,9 @@ export class Restic {
       if (status === RESTIC_STATUS.notInstalled)
         throw new MesoError('REFUSED', 'cannot run restic: install version 0.14 or later on this machine');
       const outcome = child.killed ? `did not finish within ${formatElapsedMs(timeoutMs)}` : 'failed';
-      const cause = redact(unwrapErrors(stderr()), this.settings).slice(-2_000) || exitSignal || `status ${status}`;
-      throw new MesoError('REFUSED', `restic ${args[0]} ${outcome}: ${cause}`, {
+      const cause = readErrors() || exitSignal || `status ${status}`;
+      const advice = child.killed ? `\n${TIMEOUT_ADVICE}` : '';
+      throw new MesoError('REFUSED', `restic ${args[0]} ${outcome}: ${cause}${advice}`, {
         details: { resticStatus: child.killed ? undefined : status },
       });
     });
@@ -184,6 +202,7 @@ export class Restic {
       .catch(() => undefined)
       .then(() => {
         clearTimeout(timer);
+        clearTimeout(warningTimer);
         signal?.removeEventListener('abort', interrupt);
       });
     // Ignore write errors. They occur only after restic has exited, and `finished` reports the cause.
