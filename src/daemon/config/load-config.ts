@@ -10,6 +10,7 @@ import { isRejection } from '../../base/rejection.js';
 import { readTextFileSync } from '../../base/system/read-text.js';
 import { formatDuration } from '../../base/text/duration.js';
 import { sh } from '../../base/text/shell-word.js';
+import type { LimitFlags } from '../../runtime/fingerprint/task-limits.js';
 import { ISOLATOR_DEFINITIONS, ISOLATOR_FLAGS } from '../../runtime/isolators/definitions.js';
 import { AUTO_ISOLATION, ISOLATORS, type IsolatorName } from '../../runtime/isolators/names.js';
 import { parseIsolation } from '../../runtime/isolators/parse-isolation.js';
@@ -124,12 +125,13 @@ function checkIsolatorFlags(values: AgentValues): void {
   }
 }
 
-/** Returns the CPU list that tasks are confined to, or undefined if they may use all CPUs. */
-export function taskCpuList({
-  cpusetCpus,
-  isolation,
-}: Pick<AgentConfig, 'cpusetCpus' | 'isolation'>): string | undefined {
-  return isolation?.includes('cgroups/cpuset') === true ? cpusetCpus : undefined;
+/** Returns the flags that limit all tasks, without those whose isolator is not enabled. */
+export function taskLimitFlags({ cpusetCpus, isolation, totalMemoryLimitBytes }: AgentConfig): LimitFlags {
+  const enabled = parseIsolation(isolation ?? [AUTO_ISOLATION]);
+  return {
+    cpusetCpus: isolation?.includes('cgroups/cpuset') === true ? cpusetCpus : undefined,
+    totalMemoryLimitBytes: !isRejection(enabled) && enabled.includes('cgroups/mem') ? totalMemoryLimitBytes : undefined,
+  };
 }
 
 /** Warns about isolation flags that have no effect because their isolator is not enabled. */

@@ -11,6 +11,7 @@ import type { Clock } from '../../base/clock.js';
 import { MesoError } from '../../base/error.js';
 import { Cgroup } from './cgroup.js';
 import { type CgroupHierarchy, type Controller, listCgroupPathsFromMount, parseControllers } from './hierarchy.js';
+import { parseMemoryBytes } from './memory.js';
 
 const REMOVE_POLL_MS = 10;
 const SUPERVISORS = 'supervisors';
@@ -40,6 +41,12 @@ export function requireValidCgroupsRootFlag(name: string): void {
 /** Returns the path of the empty cgroup which records that an agent, and not the operator, set this memory.max. */
 export function agentLimitMarkerPath(rootPath: string, bytes: number): string {
   return `${rootPath}-${SUPERVISORS}/limit-${bytes}`;
+}
+
+/** Returns whether memory.max of `root` has a limit that no agent has set. */
+export async function hasOperatorLimit(root: Cgroup): Promise<boolean> {
+  const bytes = parseMemoryBytes((await root.find('memory.max')) ?? 'max');
+  return Number.isFinite(bytes) && !new Cgroup(agentLimitMarkerPath(root.path, bytes)).exists();
 }
 
 export class CgroupRoot {
@@ -90,7 +97,7 @@ export class CgroupRoot {
 
   /**
    * Removes the directories once the last supervisor exits. Gives up after `timeoutMs`, as containers may still be
-   * running.
+   * running. A root with an operator's memory limit is not removed, because the limit would be lost.
    */
   async removeWhenEmpty(clock: Clock, timeoutMs: number): Promise<void> {
     const deadlineMs = clock.now().monotonicMs + timeoutMs;
@@ -99,7 +106,8 @@ export class CgroupRoot {
       await delay(REMOVE_POLL_MS);
     }
     // The marker of the memory limit must last as long as the root. Another agent may have started meanwhile.
-    if (await this.cgroup.removeIfEmpty()) await this.supervisors.remove().catch(() => undefined);
+    if ((await hasOperatorLimit(this.cgroup)) || (await this.cgroup.removeIfEmpty()))
+      await this.supervisors.remove().catch(() => undefined);
   }
 }
 

@@ -6,13 +6,13 @@ import { totalmem } from 'node:os';
 import { BYTES_PER_MB } from '../../base/byte-units.js';
 import { Cgroup } from './cgroup.js';
 import { parseMemoryBytes, workingSetBytes } from './memory.js';
-import { agentLimitMarkerPath } from './root.js';
+import { agentLimitMarkerPath, hasOperatorLimit } from './root.js';
 
 /** The room for growth that tasks get if they already use more than the limit. */
 const HEADROOM_MB = 64;
 
 /**
- * Returns the limit of all tasks. The host keeps 512 to 768 MB, or 40% of a small machine, which is less than an agent
+ * Returns the default limit. The host keeps 512 to 768 MB, or 40% of a small machine, which is less than an agent
  * holds back by default. An agent that offers more than the rest reduces that margin by up to a half.
  */
 export function totalMemoryLimitMb(offeredMb = 0, hostMb = totalmem() / BYTES_PER_MB): number {
@@ -25,9 +25,9 @@ export function totalMemoryLimitMb(offeredMb = 0, hostMb = totalmem() / BYTES_PE
  * Returns false if the use was too high, so that the call must be repeated later.
  */
 export async function applyTotalMemoryLimit(root: Cgroup, targetMb: number): Promise<boolean> {
+  if (await hasOperatorLimit(root)) return true;
   const markerOf = (bytes: number) => new Cgroup(agentLimitMarkerPath(root.path, bytes));
   const before = parseMemoryBytes((await root.find('memory.max')) ?? 'max');
-  if (Number.isFinite(before) && !markerOf(before).exists()) return true;
   const used = workingSetBytes(Number(await root.find('memory.current')), (await root.find('memory.stat')) ?? '');
   const target = targetMb * BYTES_PER_MB;
   const limit = Math.max(target, Math.min(before, (Math.ceil(used / BYTES_PER_MB) + HEADROOM_MB) * BYTES_PER_MB));

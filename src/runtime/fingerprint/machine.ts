@@ -10,7 +10,7 @@ import { tryReadSync } from '../../base/system/optional-files.js';
 import { findCgroupHierarchy, findWritableAncestor } from '../cgroups/hierarchy.js';
 import type { MachineCapacity } from './capacity.js';
 import { countCpus, parseCpuList } from './cpu-list.js';
-import { findTaskLimits, type TaskLimits } from './task-limits.js';
+import { findTaskLimits, type LimitFlags, type TaskLimits } from './task-limits.js';
 
 /** Host details, used for display only. */
 export interface HostDescription {
@@ -27,25 +27,21 @@ export interface HostDescription {
 /** systeminformation runs programs, and a hung one must not block `mesoctl doctor`. */
 const PROBE_DEADLINE_MS = 10_000;
 
-/** Measures the host's capacity. See LinuxContainerizerOptions for `cgroupsRoot` and `cpusetCpus`. */
-export async function readCapacity(
-  workDir: string,
-  cgroupsRoot: string,
-  cpusetCpus?: string,
-): Promise<MachineCapacity> {
+/** Measures the host's capacity. See LinuxContainerizerOptions for `cgroupsRoot`. */
+export async function readCapacity(workDir: string, cgroupsRoot: string, flags?: LimitFlags): Promise<MachineCapacity> {
   const [onlineCpus, workDirDiskBytes, limits] = await Promise.all([
     readOnlineCpus(),
     readDiskBytes(workDir),
-    readTaskLimits(cgroupsRoot, cpusetCpus),
+    readTaskLimits(cgroupsRoot, flags),
   ]);
   return { onlineCpus, memTotalBytes: readMemTotalBytes(), workDirDiskBytes, limits };
 }
 
-export async function readTaskLimits(cgroupsRoot: string, cpusetCpus?: string): Promise<TaskLimits> {
+export async function readTaskLimits(cgroupsRoot: string, flags?: LimitFlags): Promise<TaskLimits> {
   const hierarchy = await findCgroupHierarchy().catch(() => undefined);
   const containersDir = hierarchy && join(hierarchy.mount, cgroupsRoot);
   const isWritable = containersDir !== undefined && (await findWritableAncestor(containersDir)) !== undefined;
-  return findTaskLimits({ readText: tryReadSync, containersDir: isWritable ? containersDir : undefined, cpusetCpus });
+  return findTaskLimits({ ...flags, readText: tryReadSync, containersDir: isWritable ? containersDir : undefined });
 }
 
 export async function readHostDescription(): Promise<HostDescription> {

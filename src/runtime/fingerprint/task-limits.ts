@@ -25,13 +25,19 @@ export interface TaskLimits {
   readonly memBytes?: LimitWithSource | undefined;
 }
 
-export interface LimitSources {
+export interface LimitSources extends LimitFlags {
   /** Reads a text file. Returns undefined if it is unreadable. */
   readText(path: string): string | undefined;
   /** Parent directory of container cgroups in the v2 hierarchy. If undefined, containers stay in the agent's cgroup. */
   readonly containersDir?: string | undefined;
+}
+
+/** The agent's flags that limit all tasks. */
+export interface LimitFlags {
   /** Value of --cpuset-cpus. Undefined means all CPUs. */
   readonly cpusetCpus?: string | undefined;
+  /** Value of --total-memory-limit. */
+  readonly totalMemoryLimitBytes?: number | undefined;
 }
 
 /** The cgroups that enclose the tasks in one hierarchy, starting with the outermost visible one. */
@@ -59,13 +65,17 @@ export function findTaskLimits(sources: LimitSources): TaskLimits {
       ...chosenCpus(sources),
       ...chains.flatMap((chain) => reader.cpus(chain)),
     ]),
-    memBytes: lowest(chains.flatMap((chain) => reader.memory(chain))),
+    memBytes: lowest([...chosenMemory(sources), ...chains.flatMap((chain) => reader.memory(chain))]),
   };
 }
 
 function chosenCpus({ cpusetCpus = '' }: LimitSources): readonly LimitWithSource[] {
   const list = parseCpuList(cpusetCpus);
   return list === undefined ? [] : [{ value: countCpus(list), source: `--cpuset-cpus=${cpusetCpus}` }];
+}
+
+function chosenMemory({ totalMemoryLimitBytes: value }: LimitSources): readonly LimitWithSource[] {
+  return value === undefined ? [] : [{ value, source: '--total-memory-limit' }];
 }
 
 class LimitReader {
@@ -91,7 +101,7 @@ class LimitReader {
     const file = version === 2 ? 'memory.max' : 'memory.limit_in_bytes';
     return dirs.flatMap((dir) => {
       const value = parseCount(this.#find(dir, file));
-      // The limit that an agent sets follows from the capacity, and so must not reduce it.
+      // The limit that an agent has set follows from the capacity or from an earlier flag, and so must not reduce it.
       if (value === undefined || this.#find(agentLimitMarkerPath(dir, value), 'cgroup.procs') !== undefined) return [];
       return [{ value, source: join(dir, file) }];
     });

@@ -4,6 +4,7 @@
  *
  * The CLI and the master read the table too, so it imports only the types of the implementations.
  */
+import { BYTES_PER_MB } from '../../base/byte-units.js';
 import { type FlagTable, type FlagValues, flagWithDefault, optionalFlag } from '../../base/flags/flag.js';
 import * as kinds from '../../base/flags/kinds.js';
 import type { HostRequirement, IsolatorFactory } from './definition.js';
@@ -97,6 +98,14 @@ const DEFINITIONS = {
     factory: (all) => all.cgroupsCpuIsolator,
   }),
   'cgroups/mem': defineIsolator({
+    flags: {
+      totalMemoryLimitBytes: optionalFlag({
+        name: 'total-memory-limit',
+        summary: "combined memory limit of all tasks (default: the host's memory minus at most 768 MB)",
+        kind: kinds.size({ min: 64 * BYTES_PER_MB }),
+        group,
+      }),
+    },
     requires: { kind: 'controller', controller: 'memory' },
     ifMissing: 'no memory limit',
     fallback: 'posix/mem',

@@ -5,7 +5,7 @@ import { describeLimits } from '../../../runtime/fingerprint/capacity.js';
 import { readCapacity } from '../../../runtime/fingerprint/machine.js';
 import { findVolumeDisks } from '../../../runtime/volumes/volume.js';
 import type { Attribute } from '../../../wire/gen/mesos.js';
-import { taskCpuList } from '../../config/load-config.js';
+import { taskLimitFlags } from '../../config/load-config.js';
 import { checkpointDirectory } from '../checkpoint/location.js';
 import type { CheckpointState } from '../core/protocol.js';
 import { type AgentIdentityDecision, decideAgentIdentity } from '../shell/admission.js';
@@ -26,7 +26,7 @@ export async function detectHostAndDecideIdentity(
   for (const { missing: reason, remedy } of unusable)
     agent.logger.warn({ reason, remedy }, 'a GPU is unusable, and is not offered until the agent restarts');
   const capacity = {
-    ...(await readCapacity(config.workDir, config.cgroupsRoot, taskCpuList(config))),
+    ...(await readCapacity(config.workDir, config.cgroupsRoot, taskLimitFlags(config))),
     gpus: gpus.length,
   };
   const limits = describeLimits(capacity);

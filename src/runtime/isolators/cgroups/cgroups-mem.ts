@@ -20,7 +20,7 @@ import {
   taskGroupMemoryWrites,
 } from '../../cgroups/memory.js';
 import { ProtectedMemory } from '../../cgroups/protected-memory.js';
-import type { CgroupRoot } from '../../cgroups/root.js';
+import { type CgroupRoot, hasOperatorLimit } from '../../cgroups/root.js';
 import { applyTotalMemoryLimit, totalMemoryLimitMb } from '../../cgroups/total-memory-limit.js';
 import type { ContainerSpec } from '../../containerizer.js';
 import { Poller } from '../../monitoring/poller.js';
@@ -32,12 +32,28 @@ import { type ContainerLimitation, type ContainerResources, createIsolator, type
 const LIMIT_RETRY_MS = 10_000;
 const SUPERVISORS_PROTECTION: CgroupWrite = { file: 'memory.low', value: String(64 * BYTES_PER_MB) };
 
-export function cgroupsMemIsolator({ logger }: { readonly logger: Logger }): HostIsolatorFactory {
-  return (host) => createOnHost(host, logger);
+interface MemorySettings {
+  readonly logger: Logger;
+  readonly totalMemoryLimitBytes?: number | undefined;
+}
+
+export function cgroupsMemIsolator(settings: MemorySettings): HostIsolatorFactory {
+  return (host) => createOnHost(host, settings);
 }
 
 /** Protects the supervisors, and lowers the limit of all tasks as their use allows. Never rejects. */
-async function limitAllTasks({ shared, supervisors }: CgroupRoot, limitMb: number, logger: Logger): Promise<Poller> {
+async function limitAllTasks(
+  { shared, supervisors }: CgroupRoot,
+  offeredMemMb: number | undefined,
+  { logger, totalMemoryLimitBytes: bytes }: MemorySettings,
+): Promise<Poller> {
+  // The kernel rounds the limit down to whole pages, and its marker must have the same value.
+  const limitMb = bytes === undefined ? totalMemoryLimitMb(offeredMemMb) : Math.floor(bytes / BYTES_PER_MB);
+  if (bytes !== undefined && (await hasOperatorLimit(shared).catch(() => false)))
+    logger.warn(
+      { cgroup: shared.path },
+      'cannot apply --total-memory-limit: memory.max of this cgroup was set externally; write "max" to it, and restart the agent',
+    );
   let isDone = false;
   const poll = async () => {
     isDone ||= await applyTotalMemoryLimit(shared, limitMb).catch((error) => {
@@ -56,8 +72,8 @@ async function limitAllTasks({ shared, supervisors }: CgroupRoot, limitMb: numbe
   return poller;
 }
 
-function createOnHost({ cgroupRoot, offeredMemMb }: IsolatorHostDeps, logger: Logger): Isolator {
-  const limiting = cgroupRoot && limitAllTasks(cgroupRoot, totalMemoryLimitMb(offeredMemMb), logger);
+function createOnHost({ cgroupRoot, offeredMemMb }: IsolatorHostDeps, settings: MemorySettings): Isolator {
+  const limiting = cgroupRoot && limitAllTasks(cgroupRoot, offeredMemMb, settings);
   const canLimitSwap = cgroupRoot !== undefined && existsSync(`${cgroupRoot.cgroup.path}/memory.swap.max`);
   // As under Docker, a container may use as much swap as memory.
   const withSwap = (writes: readonly CgroupWrite[]) =>
