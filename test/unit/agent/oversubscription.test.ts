@@ -278,6 +278,18 @@ describe('the gauges', () => {
     expect(gauges.readContainer(8, 'c1', true)).toBeUndefined();
   });
 
+  test.each([
+    ['a disk', ['/dev/sda2'], 950],
+    ['zram', ['/dev/zram0'], 50],
+    ['a disk and zram', ['/dev/zram0', '/dev/sda2', '/dev/zram1'], 950],
+  ])('count only free swap on a disk as available memory, with swap on %s', (_, devices, availableMb) => {
+    const rows = devices.map((device) => `${device.padEnd(40)}partition\t1024000\t\t102400\t\t100\n`);
+    write('swaps', `Filename\t\t\t\tType\t\tSize\t\tUsed\t\tPriority\n${rows.join('')}`);
+    write('meminfo', `MemTotal: 1024000 kB\nMemAvailable: 51200 kB\nSwapFree: ${devices.length * 921_600} kB\n`);
+    const gauges = new ResourceUsageReader({ proc: directory, cgroupMount: undefined });
+    expect(gauges.readHostMemory()).toEqual({ totalMb: 1000, availableMb });
+  });
+
   test('find the cgroup of a container', () => {
     expect(parseContainerCgroup('0::/docker/abc\n', 'c1')).toBe('/docker/abc');
     expect(parseContainerCgroup('1:cpu:/x\n', 'c1')).toBeUndefined();

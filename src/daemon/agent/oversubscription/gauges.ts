@@ -9,6 +9,7 @@ import { BYTES_PER_MB } from '../../../base/byte-units.js';
 import { readOrEmptySync } from '../../../base/system/optional-files.js';
 import { parseFlatKeyed } from '../../../runtime/cgroups/flat-keyed.js';
 import { parseMemoryBytes, unreclaimableMemoryBytes, workingSetBytes } from '../../../runtime/cgroups/memory.js';
+import { freeDiskSwapKb } from '../../../runtime/fingerprint/free-swap.js';
 import { TICKS_PER_SEC } from '../../../runtime/process/process-tree.js';
 
 const USEC_PER_SEC = 1_000_000;
@@ -82,10 +83,11 @@ export class ResourceUsageReader {
     return (parseMemoryBytes(read('memory.max') || 'max') - used) / BYTES_PER_MB;
   }
 
-  /** Reads the host's memory. Free swap counts as available. */
+  /** Reads the host's memory. Free swap on a disk counts as available. */
   readHostMemory(): { readonly totalMb: number; readonly availableMb: number } {
     const meminfo = readOrEmptySync(join(this.paths.proc, 'meminfo'));
-    const availableMb = meminfoMb(meminfo, 'MemAvailable') + meminfoMb(meminfo, 'SwapFree');
+    const swapKb = freeDiskSwapKb(meminfo, readOrEmptySync(join(this.paths.proc, 'swaps')));
+    const availableMb = meminfoMb(meminfo, 'MemAvailable') + swapKb / KB_PER_MB;
     return { totalMb: meminfoMb(meminfo, 'MemTotal'), availableMb };
   }
 

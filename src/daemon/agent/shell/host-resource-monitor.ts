@@ -3,9 +3,10 @@
  * exhausted resource stays the same while the condition lasts.
  */
 
-import { readFile } from 'node:fs/promises';
 import type { Clock } from '../../../base/clock.js';
 import { checkFreeDescriptors } from '../../../base/system/descriptors.js';
+import { readOrEmpty } from '../../../base/system/optional-files.js';
+import { freeDiskSwapKb } from '../../../runtime/fingerprint/free-swap.js';
 import { type DiskCapacity, type DiskSpace, readDiskSpace } from '../../../runtime/sandbox/disk-space.js';
 import type { FirewallBlock } from '../../../wire/gen/mesoctl-link.js';
 import { isNearLimit, MAX_NODE_READINGS, type Reading, summarizeReadings } from '../../../wire/monitored-limits.js';
@@ -144,10 +145,9 @@ function isScarce(free: number, min: number, wasScarce: boolean): boolean {
   return free < (wasScarce ? RECOVERY_FACTOR * min : min);
 }
 
-/** Returns available memory plus free swap, or infinity if the kernel does not report it. */
+/** Returns available memory plus free swap on disks, or infinity if the kernel does not report it. */
 async function readMemoryKb(): Promise<number> {
-  const text = await readFile('/proc/meminfo', 'utf8').catch(() => '');
-  const read = (name: string) => Number(new RegExp(`^${name}:\\s*(\\d+) kB$`, 'm').exec(text)?.[1]);
-  const kb = read('MemAvailable') + (read('SwapFree') || 0);
+  const [meminfo, swaps] = await Promise.all([readOrEmpty('/proc/meminfo'), readOrEmpty('/proc/swaps')]);
+  const kb = Number(/^MemAvailable:\s*(\d+) kB$/m.exec(meminfo)?.[1]) + freeDiskSwapKb(meminfo, swaps);
   return Number.isNaN(kb) ? Number.POSITIVE_INFINITY : kb;
 }
