@@ -155,6 +155,19 @@ describe('task kill', () => {
     expect([await done, hints]).toEqual([0, expected]);
   });
 
+  it.each([
+    [
+      'services-0123456789ab',
+      ['The job shop/sweep may retry killed tasks. To stop the run: mesoctl job stop shop.sweep.20260102T030400Z'],
+    ],
+    ['f1', []],
+  ])('names job stop once for a run, only if the built-in scheduler owns its tasks: %s', async (value, expected) => {
+    const ids = ['shop.sweep.20260102T030400Z_1.1', 'shop.sweep.20260102T030400Z_2.1'];
+    const { client } = await clusterOf(ids.map((id) => task(id, { framework_id: { value } })));
+    const { done, hints } = kill(client, { references: typed(...ids), yes: true });
+    expect([await done, hints]).toEqual([0, expected]);
+  });
+
   it('kills a task without a prompt when given its id, the last part of its id or its name', async () => {
     for (const [reference, target] of [
       ['web.1', task('web.1')],

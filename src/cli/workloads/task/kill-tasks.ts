@@ -12,6 +12,7 @@ import { formatCountWithNoun, formatElapsedMs, workloadName } from '../../../bas
 import { sh } from '../../../base/text/shell-word.js';
 import { outcomeUnknownError } from '../../../client/outcome-unknown.js';
 import { FORCED_KILL_REMEDY, forcedKillText } from '../../../services/api/messages/failure-remedy.js';
+import { jobIdFromRunId, runIdFromTaskId } from '../../../services/records/run-id.js';
 import { taskStateLabel } from '../../../views/fields/entities/task.js';
 import { expiredKillGraceSeconds } from '../../../views/fields/entities/task-detail.js';
 import { taskOwner } from '../../../views/fields/entities/task-owner.js';
@@ -86,11 +87,16 @@ export async function killTasks(options: KillOptions, session: ClusterSession): 
   return 0;
 }
 
-/** Says that killing the tasks of an app does not stop the app. */
+/** Says that killing the tasks of an app or a run does not stop the app or the run. */
 function noteReplacements(targets: readonly KillTarget[], { console }: ClusterSession): void {
   const apps = targets.map(taskOwner).flatMap((owner) => (owner?.table === 'apps' ? workloadName(owner.key) : []));
   for (const app of new Set(apps))
     console.hint(`The app ${app} replaces killed tasks. To stop it: ${stopAppCommand(app)}`);
+  const ofJobs = targets.filter((target) => taskOwner(target)?.table === 'jobs');
+  for (const run of new Set(ofJobs.flatMap(({ task }) => runIdFromTaskId(task.task_id.value) ?? []))) {
+    const job = workloadName(jobIdFromRunId(run));
+    console.hint(`The job ${job} may retry killed tasks. To stop the run: ${sh`mesoctl job stop ${run}`}`);
+  }
 }
 
 /** Prompts for confirmation, except for a single, exactly named task in a context that does not require it. */
