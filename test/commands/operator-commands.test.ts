@@ -460,6 +460,17 @@ describe('task kill and framework teardown', () => {
     await lab.shop.runToEnd('stubborn.1');
   });
 
+  it('task kill --grace shortens the grace period of a kill in progress', async () => {
+    const trapped = `${lab.scratch}/trapped-again`;
+    await lab.launch('stubborn.2', `trap '' TERM; : > ${trapped}; exec sleep 1000`);
+    await until('the task ignores SIGTERM', () => existsSync(trapped));
+    expect(await lab.run('task', 'kill', 'stubborn.2', '--grace', 'soon')).toMatchObject({ status: 2 });
+    expect(await lab.run('task', 'kill', 'stubborn.2', '--grace', '1h', '--no-wait')).toMatchObject({ status: 0 });
+    const killed = await lab.run('task', 'kill', 'stubborn.2', '--grace', '0s');
+    expect(killed).toMatchObject({ status: 0, stdout: expect.stringContaining('terminated: KILLED') });
+    await lab.shop.runToEnd('stubborn.2');
+  });
+
   it('framework teardown removes a framework and its tasks', async () => {
     const { status, stdout } = await lab.run('framework', 'teardown', 'shop', '--yes');
     expect(status).toBe(0);

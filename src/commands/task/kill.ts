@@ -13,6 +13,7 @@ export default class TaskKill extends BaseCommand {
   ].join('\n');
   static override examples = [
     'mesoctl task kill web.7f3a',
+    'mesoctl task kill web.7f3a --grace 0s',
     'mesoctl task kill web.7f3a web.90b1 --yes',
     'mesoctl task kill --filter "framework==shop state=STAGING" --dry-run',
     'mesoctl task list -o name --filter host==node-17 | mesoctl task kill - --yes',
@@ -34,6 +35,10 @@ export default class TaskKill extends BaseCommand {
     ...confirmAndDryRunFlags,
     filter: Flags.string({ summary: 'kill all active tasks that match, as in task list', helpValue: 'FILTER' }),
     framework: Flags.string({ summary: 'the framework that the tasks belong to', helpValue: 'FRAMEWORK' }),
+    grace: Flags.string({
+      summary: "time from the stop signal to SIGKILL, instead of the task's own; can shorten a kill in progress",
+      helpValue: 'DURATION',
+    }),
     'no-wait': Flags.boolean({ summary: 'return once the kill requests are sent' }),
     timeout: Flags.string({
       summary: 'stop waiting for termination after this time; the kill continues (1 minute)',

@@ -36,6 +36,7 @@ async function clusterOf(
 ) {
   const tracked = new Map(tasks.map((one) => [one.task_id.value, one]));
   const killed: string[] = [];
+  const graces: (number | undefined)[] = [];
   let publish: (event: api.Event) => void = () => undefined;
   const find = (reference: string): api.Task[] => {
     const whole = tracked.get(reference);
@@ -69,6 +70,8 @@ async function clusterOf(
         return;
       }
       killed.push(id);
+      const grace = call.kill_task?.kill_policy?.grace_period;
+      graces.push(grace && Number(grace.nanoseconds));
       const over: api.Task = {
         ...task(id),
         framework_id: call.kill_task?.framework_id ?? { value: 'f1' },
@@ -92,7 +95,7 @@ async function clusterOf(
   closers.push(() => master.close());
   const client = new OperatorClient({ masters: master.address });
   closers.push(() => client.close());
-  return { killed, client, tracked };
+  return { killed, client, graces, tracked };
 }
 
 function kill(client: OperatorClient, options: Partial<KillOptions>) {
@@ -179,6 +182,23 @@ describe('task kill', () => {
       expect(await kill(client, { references: typed(reference) }).done).toBe(0);
       expect(killed).toEqual([target.task_id.value]);
     }
+  });
+
+  it.each([
+    [{}, undefined],
+    [{ graceMs: 0 }, 0],
+    [{ graceMs: 1_500, wait: false }, 1.5e9],
+  ])('sends a kill policy only if a grace period is given: %j', async (options, nanoseconds) => {
+    const { client, graces } = await clusterOf([task('web.1')]);
+    expect(await kill(client, { references: typed('web.1'), ...options }).done).toBe(0);
+    expect(graces).toEqual([nanoseconds]);
+  });
+
+  it("does not blame the task's own grace period for SIGKILL after --grace", async () => {
+    const { client } = await clusterOf([task('web.1')], { expiredGrace: 2 });
+    const { done, stderr } = kill(client, { references: typed('web.1'), graceMs: 2_000 });
+    await done;
+    expect(stderr.filter((line) => line.startsWith('warning'))).toEqual([expect.stringMatching(/may be lost\.$/)]);
   });
 
   it('prints ten errors and counts the rest', async () => {

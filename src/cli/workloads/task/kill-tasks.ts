@@ -39,6 +39,8 @@ import {
 
 export interface KillOptions extends ConfirmOptions, KillRequest {
   readonly dryRun: boolean;
+  /** The grace period of this kill. Undefined for the task's own. */
+  readonly graceMs?: number | undefined;
   /** Whether to wait for termination. If false, the command returns once the kills are sent. */
   readonly wait: boolean;
   readonly json: boolean;
@@ -60,6 +62,7 @@ interface KillResult {
 }
 
 const KILLS_AT_ONCE = 16;
+const NS_PER_MS = 1e6;
 
 /** Kills the selected tasks and returns the exit status. */
 export async function killTasks(options: KillOptions, session: ClusterSession): Promise<number> {
@@ -130,12 +133,12 @@ function describeGuesses([first, ...others]: readonly KillTarget[]): string {
 
 async function dryRunKills(
   targets: readonly KillTarget[],
-  { json }: KillOptions,
+  options: KillOptions,
   session: ClusterSession,
 ): Promise<readonly KillResult[]> {
-  const { waits, refused } = await sendKills(targets, session, true);
+  const { waits, refused } = await sendKills(targets, session, options);
   const accepted = targets.filter(({ key }) => !refused.has(key));
-  if (!json)
+  if (!options.json)
     for (const target of accepted)
       await session.console.print(`would kill ${describeTarget(target)}${waits.has(target.key) ? WAITS : ''}\n`);
   if (refused.size > 0) throw joinFailures([...refused.values()]);
@@ -162,8 +165,10 @@ const PER_TASK_ERROR_CODES: ReadonlySet<MesoErrorCode> = new Set(['REFUSED', 'NO
 async function sendKills(
   targets: readonly KillTarget[],
   { client }: ClusterSession,
-  dryRun: boolean,
+  { dryRun, graceMs }: KillOptions,
 ): Promise<SentKills> {
+  const kill_policy =
+    graceMs === undefined ? undefined : { grace_period: { nanoseconds: Math.round(graceMs * NS_PER_MS) } };
   const waits = new Set<string>();
   const refused = new Map<string, unknown>();
   const failures: unknown[] = [];
@@ -172,7 +177,7 @@ async function sendKills(
     for (let target = queue.shift(); target !== undefined; target = queue.shift()) {
       const { framework_id, task_id } = target.task;
       try {
-        const answer = await client.killTask({ framework_id, task_id, dry_run: dryRun });
+        const answer = await client.killTask({ framework_id, task_id, kill_policy, dry_run: dryRun });
         if (answer.waits_for_agent === true) waits.add(target.key);
       } catch (error) {
         if (!(error instanceof MesoError) || !PER_TASK_ERROR_CODES.has(error.code))
@@ -193,7 +198,9 @@ async function sendKills(
 async function warnOfForcedKills(
   results: readonly KillResult[],
   { client, console, timeoutMs }: ClusterSession,
+  { graceMs }: KillOptions,
 ): Promise<void> {
+  const remedy = graceMs === undefined ? ` ${FORCED_KILL_REMEDY}` : '';
   const queue = results.filter(({ state }) => state === 'TASK_KILLED');
   const worker = async (signal: AbortSignal): Promise<void> => {
     for (let result = queue.shift(); result !== undefined; result = queue.shift()) {
@@ -202,7 +209,7 @@ async function warnOfForcedKills(
       const [match] = (await client.find(request, { signal })).matches ?? [];
       const grace = match?.task?.task_id.value === id ? expiredKillGraceSeconds(match) : undefined;
       if (grace !== undefined)
-        console.printMessage(`warning: ${replaceControlChars(id)} was ${forcedKillText(grace)}. ${FORCED_KILL_REMEDY}`);
+        console.printMessage(`warning: ${replaceControlChars(id)} was ${forcedKillText(grace)}.${remedy}`);
     }
   };
   const outcomes = await withinTimeout(timeoutMs, 'the final task status', (signal) =>
@@ -271,7 +278,7 @@ class KillOperation {
       );
       return [];
     }
-    await warnOfForcedKills([...this.#results.values()], this.#session);
+    await warnOfForcedKills([...this.#results.values()], this.#session, this.#options);
     if (!this.#isSent && this.#ends.pending.size > 0)
       throw responseTimeoutError('the list of tasks', this.#session.timeoutMs);
     if (this.#ends.pending.size > 0) throw this.#lateError();
@@ -281,7 +288,7 @@ class KillOperation {
 
   async #sendOnly(): Promise<readonly KillResult[]> {
     const targets = [...this.#targets.values()];
-    const { waits, refused } = await sendKills(targets, this.#session, false);
+    const { waits, refused } = await sendKills(targets, this.#session, this.#options);
     const sent = targets.filter(({ key }) => !refused.has(key));
     for (const target of sent) {
       const text = `${target.task.task_id.value} will be killed${waits.has(target.key) ? WAITS : ''}`;
@@ -321,7 +328,7 @@ class KillOperation {
   async #send(): Promise<void> {
     this.#isSent = true;
     const targets = [...this.#targets.values()].filter(({ key }) => this.#ends.pending.has(key));
-    const { waits, refused } = await sendKills(targets, this.#session, false);
+    const { waits, refused } = await sendKills(targets, this.#session, this.#options);
     this.#refused = refused;
     for (const key of refused.keys()) this.#ends.drop(key);
     for (const key of waits) {
@@ -366,7 +373,11 @@ class KillOperation {
       `${names} ${have} not terminated within ${formatElapsedMs(this.#session.timeoutMs)}; the kill continues`,
       {
         details: { pending, ended: [...this.#results.values()] },
-        suggestions: ['--timeout 5mins to wait longer', sh`mesoctl task show ${pending[0] ?? ''}`],
+        suggestions: [
+          '--timeout 5mins to wait longer',
+          sh`mesoctl task show ${pending[0] ?? ''}`,
+          ...(this.#options.graceMs === undefined ? ['--grace 10secs to send SIGKILL sooner'] : []),
+        ],
       },
     );
   }

@@ -1,5 +1,6 @@
 /** Validates the arguments of `task kill` before running the command. */
 import { MesoError } from '../../../base/error.js';
+import { parseDurationFlag } from '../../shared/args/client-flags.js';
 import { expandStdinReferences } from '../../shared/input/references.js';
 import { type SessionFlags, withSession } from '../../shared/sessions/session.js';
 import { killTasks } from './kill-tasks.js';
@@ -7,6 +8,7 @@ import { killTasks } from './kill-tasks.js';
 export interface KillFlags extends SessionFlags {
   readonly filter?: string | undefined;
   readonly framework?: string | undefined;
+  readonly grace?: string | undefined;
   readonly yes: boolean;
   readonly confirm?: string | undefined;
   readonly 'no-input': boolean;
@@ -26,6 +28,7 @@ export async function runKill(words: readonly string[], flags: KillFlags): Promi
     throw new MesoError('BAD_INPUT', '--filter must not be empty: it would match every task', {
       suggestions: ['--filter state=STAGING'],
     });
+  const graceMs = flags.grace === undefined ? undefined : parseDurationFlag('--grace', flags.grace);
   const references = await expandStdinReferences(words, process.stdin);
   if (filter === undefined && references.length === 0)
     throw new MesoError('BAD_INPUT', 'no task specified', {
@@ -35,6 +38,7 @@ export async function runKill(words: readonly string[], flags: KillFlags): Promi
     references,
     filter,
     framework,
+    graceMs,
     yes: flags.yes,
     confirm: flags.confirm,
     noInput: flags['no-input'],
