@@ -178,11 +178,21 @@ static size_t portion(const struct log_pump *log, const char *chunk, size_t leng
   return log->size > 0 ? 0 : (size_t)space;
 }
 
+/*
+ * Handles a log that the task has deleted or truncated. Rotating creates a deleted log again, and keeps the offsets of
+ * later output correct. A file that the task has put in its place is left alone.
+ */
+static void check_live_file(struct log_pump *log) {
+  struct stat live, other;
+  if (fstat(log->file, &live) < 0) return;
+  if (live.st_nlink == 0 || (uint64_t)live.st_size < log->size) flag_cursor(log);
+  if (live.st_nlink > 0 || fstatat(log->sandbox, log->name, &other, AT_SYMLINK_NOFOLLOW) == 0) return;
+  if (log->start > 0 || live.st_size > 0) mark_loss(log);
+  rotate(log);
+}
+
 void log_append(struct log_pump *log, const char *chunk, size_t length) {
-  struct stat live;
-  /* The task may have deleted or truncated its log. */
-  if (log->cursor >= 0 && fstat(log->file, &live) == 0 && (live.st_nlink == 0 || (uint64_t)live.st_size < log->size))
-    flag_cursor(log);
+  check_live_file(log);
   while (length > 0) {
     size_t part = portion(log, chunk, length);
     /* The file exceeds its limit by this chunk, and by what is in the pipe if the task exits now. */

@@ -123,6 +123,16 @@ describe('task output logging', () => {
     expect(statSync(join(process.checkpoint.sandboxDir, 'stdout')).size).toBeLessThanOrEqual(1000);
   });
 
+  it('creates a log again after the task has deleted it, and continues its offsets', async () => {
+    const { process, stderr, stdout } = await agent.run(
+      'echo before; until [ -s stdout ]; do sleep 0.01; done; rm ./*; echo after; echo oops >&2',
+    );
+    const dir = process.checkpoint.sandboxDir;
+    expect([stdout, stderr]).toEqual(['after\n', 'oops\n']);
+    expect(await readByOffset(dir, 7)).toEqual({ sizeBytes: 13, text: 'after\n' });
+    expect(readdirSync(dir).filter((name) => name.endsWith('.truncated'))).toEqual(['stdout.truncated']);
+  });
+
   it('stays bounded when the task obstructs the rotation', async () => {
     const script =
       'mkdir stdout.1 stdout.2; touch stdout.1/x stdout.2/x; i=0; while [ $i -lt 2000 ]; do echo "line $i"; i=$((i+1)); done; echo last';
