@@ -123,7 +123,10 @@ function heldDetail(context: ExplainQueryContext, code: 'IN_USE' | 'OFFERED', pa
     resourceRequestForClient(context, client),
     visibleFreeResources(context, pair),
   );
-  const holders = code === 'OFFERED' ? offerHolders(context, pair) : taskHolders(context, pair);
+  const holders =
+    code === 'OFFERED'
+      ? offerHolders(context, pair)
+      : taskHolders(context, pair).map((holder) => withIdleExecutors(context, pair, holder));
   const sinceUnixMs = earliest(holders);
   const isOwn =
     code === 'OFFERED' && holders.some(({ frameworkId, role }) => isQueried(context, pair, frameworkId, role));
@@ -132,6 +135,16 @@ function heldDetail(context: ExplainQueryContext, code: 'IN_USE' | 'OFFERED', pa
     holder.resources.filter(({ kind }) => names.size === 0 || names.has(kind.name) || agent.available.isEmpty);
   const listed = holders.filter((holder) => !missing(holder).isEmpty).slice(0, MAX_HOLDERS);
   return { code, shortages, holders: listed, sinceUnixMs, ...(isOwn ? { isOwn } : {}) };
+}
+
+function withIdleExecutors(
+  { masterState }: ExplainQueryContext,
+  { agent }: AgentClientPair,
+  holder: ResourceHolder,
+): ResourceHolder {
+  const ofFramework = Resources.sum(masterState.idleExecutorResources(agent.id, holder.frameworkId ?? ''));
+  const idle = ofFramework.byAllocationRole().get(holder.role)?.unallocated();
+  return idle === undefined ? holder : { ...holder, idle };
 }
 
 function withTurns(context: ExplainQueryContext, { client }: AgentClientPair, detail: ReasonDetail): ReasonDetail {

@@ -6,7 +6,7 @@ import { isBuiltInFrameworkId } from '../../wire/app-reservations.js';
 import { describeFrameworkName } from '../../wire/framework-names.js';
 import { formatAmounts, formatExactAmounts } from '../resources/amount-text.js';
 import { fromMilli } from '../resources/resource-value.js';
-import type { Resources } from '../resources/resources.js';
+import { Resources } from '../resources/resources.js';
 import type {
   ExplainQuery,
   ExplainReasonCode,
@@ -233,6 +233,11 @@ export function recommendedStepFor(
         ...onAgent,
       );
     case 'IN_USE':
+      if (isHeldByIdleExecutors(detail))
+        return step(
+          `Executors without tasks hold the missing resources on ${best}. Have their framework shut them down (SHUTDOWN), or tear the framework down.`,
+          ...onAgent,
+        );
       return step(
         `Wait for tasks to finish, or free ${missingText(detail.shortages)} on ${best}.${detail.getsTurns ? TURNS_ADVICE : ''}`,
         sh`mesoctl task list --filter host==${best}`,
@@ -277,6 +282,11 @@ export function recommendedStepFor(
         ? step('No action needed: launch the task.')
         : step('No action needed: an offer follows within the allocation interval.');
   }
+}
+
+function isHeldByIdleExecutors({ holders = [], shortages = [] }: ReasonDetail): boolean {
+  const idle = Resources.sum(holders.flatMap((holder) => holder.idle ?? []));
+  return !idle.isEmpty && shortages.every(({ lacks, name }) => fromMilli(idle.quantityMilli(name)) >= lacks);
 }
 
 function absentStep({ detail, subjectName, frameworkId }: ReasonMessageContext): {
@@ -499,7 +509,8 @@ function usedText(holders: readonly ResourceHolder[] | undefined): string {
   const more = (holders?.length ?? 0) > 1 ? `, ${(holders?.length ?? 1) - 1} more share the rest` : '';
   // Users of the built-in scheduler know their apps and roles, but not the name under which it subscribes.
   const subject = isBuiltIn(first) ? `apps and jobs of role ${first.role} use` : `${holderName(first)} uses`;
-  return `; ${subject} ${formatResourceAmounts(first.resources)}${more}`;
+  const idle = first.idle === undefined ? '' : ` (${formatResourceAmounts(first.idle)} in executors without tasks)`;
+  return `; ${subject} ${formatResourceAmounts(first.resources)}${idle}${more}`;
 }
 
 function claimText(holder: ResourceHolder | undefined, host: string): string {

@@ -98,6 +98,8 @@ export interface ResourceHolder {
   readonly frameworkName?: string | undefined;
   readonly role: string;
   readonly resources: Resources;
+  /** IN_USE: the part of `resources` that custom executors without tasks hold. Undefined if there is none. */
+  readonly idle?: Resources | undefined;
   /** The name of the workload whose claim holds the resources. */
   readonly claimName?: string | undefined;
   /** Set if the resources are kept for the replacement of a task, or collected in the framework's turn. */
@@ -247,6 +249,8 @@ export interface ExplainMasterState {
     /** Time of the next check whether another framework is waiting for this unused offer. */
     readonly holdCheckAtUnixMs?: number | undefined;
   }>;
+  /** Returns the resources, with allocation_info, of each custom executor of the framework that has no tasks there. */
+  idleExecutorResources(agentId: string, frameworkId: string): readonly Resources[];
   /** Returns the creation time of the framework's oldest outstanding offer. */
   findOldestOffer(frameworkId: string): number | undefined;
   /** Returns the agents that the allocator does not track. */
@@ -269,6 +273,7 @@ export const NO_MASTER_STATE: ExplainMasterState = {
   findAgentBlocker: () => undefined,
   supportsLimits: () => true,
   offersOn: () => [],
+  idleExecutorResources: () => [],
   findOldestOffer: () => undefined,
   absentAgents: () => [],
   offerIdOf: (offer) => `O${offer}`,

@@ -943,6 +943,10 @@ export interface Response_Match {
   offer_detail?: mesos.Offer | undefined;
   /** from the latest usage report of the task's agent */
   task_gpus?: mesoctl_usage.TaskGpus | undefined;
+  /** custom executors of a sole agent or framework: at most 20, idle ones first */
+  executors?: Response_Executor[] | undefined;
+  /** their number without that limit */
+  executor_total?: number | undefined;
 }
 export const Response_Match: MessageType<Response_Match> = messageType('mesoctl.api.v1.Response.Match', () => [
   { no: 1, name: "task", label: 'optional', kind: 'message', message: Task },
@@ -955,6 +959,30 @@ export const Response_Match: MessageType<Response_Match> = messageType('mesoctl.
   { no: 8, name: "framework_detail", label: 'optional', kind: 'message', message: master.Response_GetFrameworks_Framework },
   { no: 9, name: "offer_detail", label: 'optional', kind: 'message', message: mesos.Offer },
   { no: 10, name: "task_gpus", label: 'optional', kind: 'message', message: mesoctl_usage.TaskGpus },
+  { no: 11, name: "executors", label: 'repeated', kind: 'message', message: Response_Executor },
+  { no: 12, name: "executor_total", label: 'optional', kind: 'scalar', scalar: 'uint32' },
+]);
+
+/** A custom executor. It holds its resources until it exits, even without tasks. */
+export interface Response_Executor {
+  executor_id: mesos.ExecutorID;
+  framework_id: mesos.FrameworkID;
+  framework_name?: string | undefined;
+  agent_id: mesos.AgentID;
+  hostname?: string | undefined;
+  /** without those of its tasks */
+  resources: Amounts;
+  /** number of its tasks that are not terminal */
+  tasks: number;
+}
+export const Response_Executor: MessageType<Response_Executor> = messageType('mesoctl.api.v1.Response.Executor', () => [
+  { no: 1, name: "executor_id", label: 'required', kind: 'message', message: mesos.ExecutorID },
+  { no: 2, name: "framework_id", label: 'required', kind: 'message', message: mesos.FrameworkID },
+  { no: 3, name: "framework_name", label: 'optional', kind: 'scalar', scalar: 'string' },
+  { no: 4, name: "agent_id", label: 'required', kind: 'message', message: mesos.AgentID },
+  { no: 5, name: "hostname", label: 'optional', kind: 'scalar', scalar: 'string' },
+  { no: 6, name: "resources", label: 'required', kind: 'message', message: Amounts },
+  { no: 7, name: "tasks", label: 'required', kind: 'scalar', scalar: 'uint32' },
 ]);
 
 export interface Amounts {

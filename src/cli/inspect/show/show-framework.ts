@@ -66,7 +66,7 @@ export function describeFramework(
   return {
     id,
     record: () => frameworkDetailRecord(match, related.oldestOfferAt),
-    text: () => formatDetails({ ...details, sections: [taskSection(related)] }, now),
+    text: () => formatDetails({ ...details, sections: [taskSection(related), ...details.sections] }, now),
     next: [
       sh`mesoctl task list --filter framework_id==${id}`,
       ...(match.framework.state === 'COMPLETED' ? [] : [sh`mesoctl framework teardown ${id}`]),

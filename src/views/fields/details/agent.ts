@@ -18,6 +18,7 @@ import {
   tableSection,
   timeSpan,
 } from './details.js';
+import { executorSection } from './executors.js';
 import { resourceSection } from './resources.js';
 import { enumList, stateWithCause } from './values.js';
 
@@ -61,6 +62,7 @@ export function agentDetails(row: AgentRow, match: Omit<AgentFindMatch, 'agent'>
       tableSection('Roles', ['Role', 'Reserved', 'Allocated', 'Offered'], roles),
       tableSection('Networks', ['Name', 'Type', 'State'], networks ?? [], 'available to tasks'),
       tableSection('Standalone containers', ['ID', 'PID', 'Usage'], containers ?? []),
+      executorSection(match),
     ],
   };
 }

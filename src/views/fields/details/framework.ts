@@ -16,6 +16,7 @@ import {
   linkSpan,
   timeSpan,
 } from './details.js';
+import { executorSection } from './executors.js';
 import { enumList, formatStateLabel, labelsText, stateWithCause } from './values.js';
 
 /** `match` adds what only the master's FIND call reports. */
@@ -58,7 +59,7 @@ export function frameworkDetails(row: FrameworkRow, match?: Response_Match): Det
       ['Capabilities', enumList(capabilityNames(info?.capabilities)), 'minor'],
       ['Labels', labelsText(info?.labels), 'minor'],
     ]),
-    sections: [],
+    sections: [executorSection(match)],
   };
 }
 

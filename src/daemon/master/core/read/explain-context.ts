@@ -8,6 +8,7 @@ import { int64ToNumber } from '../../../../wire/int64.js';
 import { isDetachedCliLaunch } from '../../../../wire/launch-label.js';
 import { findAgentMachine } from '../model/machine-id.js';
 import type { AgentView, MasterView } from '../model/view.js';
+import { listCustomExecutors } from './custom-executors.js';
 
 const NANOS_PER_MS = 1e6;
 
@@ -30,6 +31,11 @@ export function createExplainMasterState(view: MasterView): ExplainMasterState {
     supportsLimits: (id) =>
       view.agents.get(id)?.capabilities.some(({ type }) => type === 'TASK_RESOURCE_LIMITS') === true,
     offersOn: (id) => view.agents.get(id)?.offers.values() ?? [],
+    idleExecutorResources: (agentId, frameworkId) => {
+      const allocation = view.agents.get(agentId)?.allocations.get(frameworkId);
+      const executors = allocation === undefined ? [] : listCustomExecutors(allocation);
+      return executors.filter(({ tasks }) => tasks === 0).map(({ executor }) => executor.resources);
+    },
     findOldestOffer: (id) => {
       const [oldest] = view.frameworks.get(id)?.offers.values() ?? [];
       return oldest?.madeAtUnixMs;

@@ -9,11 +9,27 @@ import { isBuiltInFrameworkId } from '../../../../wire/app-reservations.js';
 import type * as api from '../../../../wire/gen/mesoctl-api.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
 import { qualifiedMachineName } from '../../../../wire/machine-name.js';
-import type { FrameworkView, MasterView, TaskView, UnreachableAgentDetails } from '../model/view.js';
-import { isNewestCompleted, toApiAgent, toApiFramework, toApiOffer, toApiRole, toApiTask } from './extension.js';
+import type {
+  AgentAllocationView,
+  FrameworkView,
+  MasterView,
+  TaskView,
+  UnreachableAgentDetails,
+} from '../model/view.js';
+import { listCustomExecutors } from './custom-executors.js';
+import {
+  isNewestCompleted,
+  toApiAgent,
+  toApiAmounts,
+  toApiFramework,
+  toApiOffer,
+  toApiRole,
+  toApiTask,
+} from './extension.js';
 import { describeAgent, describeFramework } from './v1.js';
 
 const DEFAULT_LIMIT = 10;
+const MAX_EXECUTORS = 20;
 
 /** Match qualities, best first. Only the matches of the best quality found are returned. */
 const MATCH_QUALITY = { id: 0, name: 1, lastPart: 2, machineName: 3, beginning: 4, end: 5, none: 6 } as const;
@@ -240,6 +256,7 @@ function searchAgents(view: MasterView, search: Search): void {
     search.add((isOnly) => ({
       agent: toApiAgent(view, agent.id),
       agent_detail: isOnly ? describeAgent(agent) : undefined,
+      ...(isOnly ? describeExecutors(view, agent.allocations.values()) : {}),
     }));
   }
   const consider = (id: string, info: mesos.AgentInfo | undefined, stateRank: number) => {
@@ -259,8 +276,23 @@ function searchFrameworks(view: MasterView, search: Search): void {
     search.add((isOnly) => ({
       framework: toApiFramework(view, framework),
       framework_detail: isOnly ? describeFramework(framework) : undefined,
+      ...(isOnly ? describeExecutors(view, framework.allocations.values()) : {}),
     }));
   }
+}
+
+function describeExecutors(view: MasterView, allocations: Iterable<AgentAllocationView>): api.Response_Match {
+  const all = [...allocations].flatMap(listCustomExecutors).sort((a, b) => a.tasks - b.tasks);
+  const executors = all.slice(0, MAX_EXECUTORS).map(({ executor: { agentId, frameworkId, id, resources }, tasks }) => ({
+    executor_id: { value: id },
+    framework_id: { value: frameworkId },
+    framework_name: view.frameworks.get(frameworkId)?.info.name,
+    agent_id: { value: agentId },
+    hostname: view.agents.get(agentId)?.info.hostname,
+    resources: toApiAmounts(resources),
+    tasks,
+  }));
+  return all.length === 0 ? {} : { executors, executor_total: all.length };
 }
 
 const TASK_LOCATION_RANK = { live: 0, unreachable: 1, completed: 2, evicted: 3 } as const;
