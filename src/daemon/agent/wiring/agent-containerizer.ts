@@ -28,8 +28,7 @@ export async function createAgentContainerizer(
   const isolation = await resolveAgentIsolation({ requested, cgroupsRoot, directory, hasRunBefore, logger });
   const mesos = await createLinuxContainerizer({ ...options, isolation });
   await storeIsolation(directory, mesos.isolation);
-  if (process.getuid?.() === 0 && mesos.isolation.includes('namespaces/user'))
-    warnIfNotTraversable(config.workDir, logger);
+  warnIfNotTraversable(config, mesos.isolation, logger);
   if (config.containerizers.includes('lxc')) warnIfLxcUnavailable(mesos.isolation, logger);
   const engine = new DockerEngineClient(config.dockerSocket);
   const docker = await createDockerContainerizer(config, engine, options, () => mesos.usesVolumeLinks());
@@ -38,15 +37,20 @@ export async function createAgentContainerizer(
 }
 
 /**
- * Warns about ancestors of the work directory that lack o+x. Root in a user namespace is unprivileged on the host and
- * cannot traverse them.
+ * Warns about ancestors of the work directory that lack o+x, if tasks can run as another host user than the agent's.
+ * That includes root in a user namespace.
  */
-function warnIfNotTraversable(workDir: string, logger: Logger): void {
+export function warnIfNotTraversable(
+  { switchUser, workDir }: Pick<AgentConfig, 'switchUser' | 'workDir'>,
+  isolation: readonly string[],
+  logger: Logger,
+): void {
+  if (process.getuid?.() !== 0 || !(switchUser || isolation.includes('namespaces/user'))) return;
   for (let path = realpathSync(workDir); ; path = dirname(path)) {
     if ((statSync(path).mode & 0o001) === 0)
       logger.warn(
         { path },
-        'directory is not world-traversable, so root tasks in user namespaces can reach their sandboxes only by relative paths; run chmod o+x on it',
+        'directory is not world-traversable, so tasks that are not root on the host may get "Permission denied" for $MESOS_SANDBOX; run chmod o+x on it, or choose another --work-dir',
       );
     if (path === dirname(path)) return;
   }
