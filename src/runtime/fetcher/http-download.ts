@@ -19,6 +19,9 @@ const MAX_BACKOFF_MS = 5_000;
 const TRANSIENT_STATUSES: readonly (number | undefined)[] = [502, 503, 504];
 const CHANGED = 'the file changed during the download';
 
+/** A response with one of `TRANSIENT_STATUSES`. It is retried even before the first byte. */
+class TransientStatusError extends Error {}
+
 export interface DownloadOptions {
   readonly signal: AbortSignal;
   /** Whether to refuse loopback addresses. Set for a team that may not use the host's network. */
@@ -35,7 +38,8 @@ export async function* download(url: string, options: DownloadOptions): AsyncGen
       return;
     } catch (error) {
       if (error instanceof FetchFailure || options.signal.aborted) throw error;
-      if (!file.hasStarted || failures === MAX_RESUMPTIONS) throw new FetchFailure(file.describeFailure(error), error);
+      const isTransient = file.hasStarted || error instanceof TransientStatusError;
+      if (!isTransient || failures === MAX_RESUMPTIONS) throw new FetchFailure(file.describeFailure(error), error);
     }
     await delay(backoffMs(INITIAL_BACKOFF_MS, MAX_BACKOFF_MS, failures), undefined, { signal: options.signal });
   }
@@ -117,7 +121,7 @@ class RemoteFile {
     }
     const statusError =
       statusCode === 200 ? undefined : `the server returned ${statusCode} ${statusMessage ?? ''}`.trim();
-    if (TRANSIENT_STATUSES.includes(statusCode)) throw new Error(statusError);
+    if (TRANSIENT_STATUSES.includes(statusCode)) throw new TransientStatusError(statusError);
     if (statusError !== undefined) throw new FetchFailure(statusError);
     if (this.hasStarted && version !== this.#version) throw new FetchFailure(CHANGED);
     this.#version = version;

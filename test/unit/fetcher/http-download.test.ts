@@ -38,6 +38,15 @@ test('a redirect forwards credentials only to the same server', async () => {
   expect([text, ...heard]).toEqual(['file', known, known, undefined]);
 });
 
+test.each([
+  [503, 'file'],
+  [404, 'the server returned 404 Not Found'],
+])('a first response with status %i is retried only if that status is transient', async (status, outcome) => {
+  const statuses = [status];
+  const own = await serve((_, response) => response.writeHead(statuses.shift() ?? 200).end('file'));
+  expect(await read(`http://${own}/file`).catch((error: Error) => error.message)).toBe(outcome);
+});
+
 describe('an interrupted download', () => {
   /** Downloads from a server that disconnects after sending `begin`, and handles retries with `next`, in order. */
   async function breakOff(
