@@ -62,17 +62,18 @@ const DISTANCE: Readonly<Record<ExplainReasonCode, number>> = {
   INACTIVE: 10,
   WHITELIST: 10,
   UNREACHABLE: 12,
-  CONSTRAINT: 20,
   RESERVED: 20,
   CAPABILITY: 30,
   OFFER_FRACTION: 40,
   REGION: 30,
   TOO_SMALL: 100,
   NO_AGENTS: 200,
+  // Exceeds any sum of an agent's other reasons, so that the agents that match the constraints come first.
+  CONSTRAINT: 1_000,
 };
 
 /** From this distance on, an agent is not meant for the framework, and its reason does not explain a lack of offers. */
-export const EXCLUDED_DISTANCE = DISTANCE.CONSTRAINT;
+export const EXCLUDED_DISTANCE = DISTANCE.RESERVED;
 
 /**
  * The evaluation of one agent for the client that is closest to an offer there. `pair` is undefined if the allocator
