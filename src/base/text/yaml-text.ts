@@ -4,6 +4,7 @@ import { MesoError } from '../error.js';
 import { withPosition } from './source-position.js';
 import {
   type Document,
+  isMap,
   isPair,
   isScalar,
   Lexer,
@@ -19,6 +20,9 @@ export interface ParsedYamlDocument {
   readonly lines: LineCounter;
 }
 
+/** Keeps excerpts out of the parser's messages, and stops it from emitting Node warnings. */
+const QUIET = { logLevel: 'error', prettyErrors: false } as const;
+
 /** Parses one document and resolves its aliases. `file` names the source in BAD_INPUT errors. */
 export function parseYamlDocument(text: string, file: string): ParsedYamlDocument {
   // Text copied from web pages and chats contains non-breaking spaces, which YAML does not treat as whitespace.
@@ -32,8 +36,9 @@ export function parseYamlDocuments(text: string, file: string, maxAdded?: Expand
   // Files joined with `cat` may each have a byte order mark, which the parser would treat as content.
   const unmarked = text.replaceAll('\n\uFEFF', '\n');
   const { documents, lines } = parseKeepingFileContents(unmarked);
-  for (const { errors } of documents)
-    for (const error of errors) throw yamlErrorAtOffset({ file, lines }, error.pos[0], error.message);
+  for (const document of documents)
+    for (const { message, pos } of document.errors)
+      throw findForeignSyntax({ document, lines }, file) ?? yamlErrorAtOffset({ file, lines }, pos[0], message);
   resolveIn(documents, { file, lines }, maxAdded);
   const isEmpty = ({ contents }: Document) => contents === null || (isScalar(contents) && contents.value === null);
   return documents.filter((document) => !isEmpty(document)).map((document) => ({ document, lines }));
@@ -50,7 +55,7 @@ export function exceedsYamlTokens(text: string, max: number): boolean {
 function parseKeepingFileContents(text: string) {
   const parse = (source: string) => {
     const lines = new LineCounter();
-    const options = { lineCounter: lines, merge: true, prettyErrors: false, uniqueKeys: false };
+    const options = { lineCounter: lines, merge: true, uniqueKeys: false, ...QUIET };
     return { documents: [...parseAllDocuments(source, options)], lines };
   };
   const spaced = text.replaceAll('\u00A0', ' ');
@@ -80,11 +85,35 @@ export function parseYamlForEditing(
   { merge = false, uniqueKeys = true } = {},
 ): ParsedYamlDocument {
   const lines = new LineCounter();
-  const document = parseDocument(text, { lineCounter: lines, merge, prettyErrors: false, uniqueKeys });
+  const document = parseDocument(text, { lineCounter: lines, merge, uniqueKeys, ...QUIET });
   const [error] = document.errors;
   if (error === undefined) return { document, lines };
   const why = error.code === 'MULTIPLE_DOCS' ? 'expected a single YAML document' : error.message;
-  throw yamlErrorAtOffset({ file, lines }, error.pos[0], why);
+  throw findForeignSyntax({ document, lines }, file) ?? yamlErrorAtOffset({ file, lines }, error.pos[0], why);
+}
+
+/**
+ * Returns an error for the first unquoted `{{ name }}` or `//` comment outside `x-` keys. YAML reads both as keys, so
+ * the errors that follow from them miss the cause. Call it only for a document that has been rejected.
+ */
+export function findForeignSyntax({ document, lines }: ParsedYamlDocument, file: string): MesoError | undefined {
+  let found: MesoError | undefined;
+  const report = (offset: number | undefined, why: string) => {
+    found = yamlErrorAtOffset({ file, lines }, offset ?? 0, why);
+    return visit.BREAK;
+  };
+  visit(document, {
+    Pair(_, { key }, ancestors) {
+      const parent = ancestors.at(-1);
+      if (isMap(key) && key.flow && isMap(parent) && parent.flow)
+        return report(parent.range?.[0], '"{{" starts a template placeholder: render the template, or quote the value');
+      if (!isScalar(key) || typeof key.value !== 'string') return undefined;
+      if (key.type === 'PLAIN' && /^\/\/.*\s/.test(key.value))
+        return report(key.range?.[0], '"//" does not start a comment in JSON or YAML: remove the comment, or use "#"');
+      return key.value.startsWith('x-') ? visit.SKIP : undefined;
+    },
+  });
+  return found;
 }
 
 /** Resolves aliases and checks that keys are unique. */

@@ -2,7 +2,12 @@
 
 import { getErrorMessage, MesoError } from '../../base/error.js';
 import { isMap, isScalar, isSeq, type Node, type YAMLMap } from '../../base/text/yaml.js';
-import { type ParsedYamlDocument, parseYamlDocuments, yamlErrorAtOffset } from '../../base/text/yaml-text.js';
+import {
+  findForeignSyntax,
+  type ParsedYamlDocument,
+  parseYamlDocuments,
+  yamlErrorAtOffset,
+} from '../../base/text/yaml-text.js';
 import type { FieldError, FieldPath } from '../spec/spec-errors.js';
 import { formatWarning } from '../spec/warnings.js';
 import { valueAt } from './native/draft-builder.js';
@@ -104,6 +109,8 @@ export function parseDefinitionFile(
       ...read.errors,
       ...read.definitions.flatMap(({ at, json }) => validateArrayCommas(written, 'run' in json ? [...at, 'run'] : at)),
     ].sort((left, right) => offsetOf(left.at) - offsetOf(right.at));
+    const foreign = found.length > 0 ? findForeignSyntax(written, file) : undefined;
+    if (foreign !== undefined) throw foreign;
     errorCount += found.length;
     for (const { at, why } of found.slice(0, MAX_REPORTED_ERRORS - errors.length))
       errors.push(locate(at, formatWarning({ at: nativePathOf(value, inliner.writtenPath(at)), why })));

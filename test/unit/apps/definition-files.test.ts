@@ -1,5 +1,5 @@
 import { readFileSync } from 'node:fs';
-import { describe, expect, test } from 'vitest';
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { MesoError } from '../../../src/base/error.js';
 import { readApp } from '../../../src/services/formats/marathon/read-app.js';
 import { readPod } from '../../../src/services/formats/marathon/read-pod.js';
@@ -213,6 +213,21 @@ test.each([
   ['apiVersion: apps/v1\nkind: Deployment', 'this is a Kubernetes manifest'],
 ])('the error for %j names the missing key or the format', (text, message) => {
   expect(validationErrors(text)).toEqual([expect.stringContaining(message)]);
+});
+
+test.each([
+  ['kind: app\nname: a\ncmd: x\nenv:\n  PGHOST: {{ db_host }}', 'line 5, column 11: "{{" starts a template'],
+  ['id: a\ncmd: {{ bin }}/serve', 'line 2, column 6: "{{" starts a template'],
+  ['// The shop.\n{\n  "id": "a",\n  "cmd": "x"\n}', 'line 1, column 1: "//" does not start a comment'],
+  ['{\n  // The name.\n  "id": "a",\n  "cmd": "x"\n}', 'line 2, column 3: "//" does not start a comment'],
+  ['{\n  "id": "a", //name\n  "cmd": "x"\n}', 'line 2, column 14: "//" does not start a comment'],
+  ['id: a\ncmd: x\nuris: [a]\nfetch: [{uri: b}]', '"uris" cannot be combined with "fetch"'],
+  ['id: a\nx-a: {{ b }}\nlabels: {//c: "{{ d }}", "// e": f}', 'an app needs "cmd" or "args"'],
+])('the error for %j names its cause, without a Node warning', (text, message) => {
+  const emitWarning = vi.spyOn(process, 'emitWarning');
+  onTestFinished(() => emitWarning.mockRestore());
+  expect(validationErrors(text)).toEqual([expect.stringContaining(message)]);
+  expect(emitWarning).not.toHaveBeenCalled();
 });
 
 test('rejects array indexes that a comma in a flow mapping would cut off', () => {

@@ -12,6 +12,11 @@ type PortMapping = NonNullable<Container['portMappings']>[number];
 
 const ARCHIVE = /\.(?:tgz|tbz2|txz|gz|zip|tar(?:\.(?:gz|bz2|xz))?)$/;
 
+/** Names both keys, because errors in a Marathon file are printed without their path. */
+function failConflict(fail: (why: string, ...at: FieldPath) => void, other: string, ...at: FieldPath): void {
+  fail(`"${at.join('.')}" cannot be combined with ${other}: remove one of them`, ...at);
+}
+
 export function convertDeprecatedFields({ uris, ports, ipAddress, ...app }: AppJson): {
   app: AppJson;
   errors: readonly FieldError[];
@@ -21,17 +26,16 @@ export function convertDeprecatedFields({ uris, ports, ipAddress, ...app }: AppJ
 
   const network = app.container?.docker?.network;
   const hasNetworks = (app.networks ?? []).length > 0;
-  if (hasNetworks && ipAddress !== undefined) fail('cannot be combined with "networks"', 'ipAddress');
-  if (hasNetworks && network !== undefined)
-    fail('cannot be combined with "networks"', 'container', 'docker', 'network');
+  if (hasNetworks && ipAddress !== undefined) failConflict(fail, '"networks"', 'ipAddress');
+  if (hasNetworks && network !== undefined) failConflict(fail, '"networks"', 'container', 'docker', 'network');
   if (network === 'NONE') fail('network mode NONE is not supported', 'container', 'docker', 'network');
   if (app.container?.docker?.credential !== undefined)
     fail('not supported: configure registry credentials on the agent', 'container', 'docker', 'credential');
   const hasPorts = (ports ?? app.portDefinitions ?? []).length > 0;
-  if (ipAddress !== undefined && hasPorts) fail('cannot be combined with "ports" or "portDefinitions"', 'ipAddress');
+  if (ipAddress !== undefined && hasPorts) failConflict(fail, '"ports" or "portDefinitions"', 'ipAddress');
   if (ports !== undefined && app.portDefinitions !== undefined && !isSamePorts(ports, app.portDefinitions))
     fail('conflicts with "portDefinitions"', 'ports');
-  if ((uris ?? []).length > 0 && (app.fetch ?? []).length > 0) fail('cannot be combined with "fetch"', 'uris');
+  if ((uris ?? []).length > 0 && (app.fetch ?? []).length > 0) failConflict(fail, '"fetch"', 'uris');
 
   const networks = oldNetworks(network, ipAddress) ?? app.networks;
   const container = app.container ?? (ipAddress === undefined ? undefined : { type: 'MESOS' as const, volumes: [] });
@@ -82,7 +86,7 @@ function newContainer(
   const { network: _network, credential: _credential, portMappings: old, ...image } = docker ?? {};
   const given = container.portMappings ?? [];
   if ((old ?? []).length > 0 && given.length > 0)
-    fail('cannot be combined with "container.portMappings"', 'container', 'docker', 'portMappings');
+    failConflict(fail, '"container.portMappings"', 'container', 'docker', 'portMappings');
   if (discovered.length > 0 && (container.type === 'DOCKER' || given.length > 0))
     fail('applies only to containers of type MESOS without "portMappings"', 'ipAddress', 'discovery');
   const portMappings =

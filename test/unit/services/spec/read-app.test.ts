@@ -108,13 +108,13 @@ describe('deprecated keys', () => {
 
   test('are rejected together with their replacements', () => {
     expect(validationErrors({ ...web, uris: ['a'], fetch: [{ uri: 'b' }] })).toEqual([
-      '/uris: cannot be combined with "fetch"',
+      '/uris: "uris" cannot be combined with "fetch": remove one of them',
     ]);
     expect(validationErrors({ ...web, ports: [1], portDefinitions: [{ port: 2 }] })).toEqual([
       '/ports: conflicts with "portDefinitions"',
     ]);
     expect(validationErrors({ ...web, ipAddress: { networkName: 'a' }, networks: [{ name: 'a' }] })).toEqual([
-      '/ipAddress: cannot be combined with "networks"',
+      '/ipAddress: "ipAddress" cannot be combined with "networks": remove one of them',
     ]);
   });
 });
