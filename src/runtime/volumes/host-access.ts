@@ -2,7 +2,8 @@
  * Accesses the host paths that tasks name.
  *
  * Invariant: the agent's process never touches such a path. A share that hangs would block one of Node's four file
- * system threads for good, so each access runs in a subprocess, which a cancelled launch abandons.
+ * system threads for good, so each access runs in a subprocess, which a cancelled launch abandons. The
+ * deadline is that of the task's scheduler, because the launch succeeds if the share responds again.
  */
 import { once } from 'node:events';
 import { constants } from 'node:fs';
@@ -14,8 +15,6 @@ import { startProcessTiedToParent } from '../process/tied-process.js';
 import type { Owner } from '../sandbox/mkdir-beneath.js';
 import { getSupervisorPath } from '../supervisor-path.js';
 
-/** Long enough for an automounter, and for the restart of a file server. */
-const TIMEOUT_MS = 300_000;
 const MAX_ERROR_CHARS = 1_000;
 const { ELOOP, ENOTDIR } = osConstants.errno;
 
@@ -30,7 +29,6 @@ export interface HostFile extends Owner {
 /** Runs a mode of the supervisor that accesses `path`, and returns its output. Throws LAUNCH_FAILED, or the reason of `signal`. */
 export async function accessHostPath(path: string, args: readonly string[], signal?: AbortSignal): Promise<string> {
   signal?.throwIfAborted();
-  const fail = (cause: string) => new MesoError('LAUNCH_FAILED', `cannot access the host path '${path}': ${cause}`);
   const child = startProcessTiedToParent(getSupervisorPath(), args, {
     stdio: ['ignore', 'pipe', 'pipe'],
     environment: {},
@@ -38,20 +36,20 @@ export async function accessHostPath(path: string, args: readonly string[], sign
   const chunks: Buffer[] = [];
   child.stdout?.on('data', (chunk: Buffer) => chunks.push(chunk));
   const readErrors = captureStderrTail(child, MAX_ERROR_CHARS);
-  const deadline = AbortSignal.timeout(TIMEOUT_MS);
-  const [status] = await once(child, 'close', {
-    signal: AbortSignal.any([deadline, ...(signal ? [signal] : [])]),
-  }).catch((error: unknown) => {
+  const [status] = await once(child, 'close', { signal }).catch((error: unknown) => {
     // Do not wait for the exit, because some file systems make even a killed process wait.
     child.kill('SIGKILL');
     child.stdout?.destroy();
     child.stderr?.destroy();
     child.unref();
     signal?.throwIfAborted();
-    if (!deadline.aborted) throw error;
-    throw fail(`its file system has not responded for ${TIMEOUT_MS / 1000} s. Check the server of that share`);
+    throw error;
   });
-  if (status !== 0) throw fail(readErrors() || 'the check was killed');
+  if (status !== 0)
+    throw new MesoError(
+      'LAUNCH_FAILED',
+      `cannot access the host path '${path}': ${readErrors() || 'the check was killed'}`,
+    );
   return Buffer.concat(chunks).toString();
 }
 

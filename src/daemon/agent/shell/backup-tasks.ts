@@ -172,8 +172,11 @@ export class BackupTasks {
   }
 }
 
+const SEARCH_TIMEOUT_MS = 10_000;
+
 function canReach(path: string, owner: Owner): Promise<boolean> {
-  return requireSearchPermission(path, { groups: [], ...owner }, path).then(
+  const signal = AbortSignal.timeout(SEARCH_TIMEOUT_MS);
+  return requireSearchPermission(path, { groups: [], ...owner }, path, { signal }).then(
     () => true,
     () => false,
   );
