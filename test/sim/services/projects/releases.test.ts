@@ -483,6 +483,12 @@ describe('the actions of a project', () => {
     expect(world.request({ action })).toMatchObject({ message: expect.stringContaining('has not created shop/web') });
   });
 
+  test('start is refused if a repeated first deployment has left out a service too', () => {
+    const world = new ProjectSimulation();
+    for (const cmd of ['crash 1', 'crash 2']) world.release(shop([web(), migrate(cmd), db()]));
+    expect(world.request({ action: 'start' })).toMatchObject({ type: 'refused' });
+  });
+
   test.each(['start', 'restart'] as const)('%s only warns of that service after a stop and a new attempt', (action) => {
     const world = new ProjectSimulation();
     world.release(shop([web(), migrate('crash 1'), db()]));
