@@ -29,3 +29,11 @@ export function isAppReservation(reservation: mesos.Resource_ReservationInfo | u
   const labels = reservation?.labels?.labels;
   return labels?.some(({ key, value = '' }) => key === FRAMEWORK_LABEL && isBuiltInFrameworkId(value)) === true;
 }
+
+/**
+ * Whether a volume in the problem list belongs to the project. The scheduler calls its volumes `/shop/db/INSTANCE` and
+ * `/shop:data`, and agents use their persistence ids, `shop_db#data#UUID` and `shop#data#UUID`.
+ */
+export function isVolumeOfProject(id: string, project: string): boolean {
+  return [`/${project}/`, `/${project}:`, `${project}_`, `${project}#`].some((prefix) => id.startsWith(prefix));
+}

@@ -10,6 +10,7 @@ import type { RoutesReport } from '../../services/records/routes.js';
 import type { VerdictCode } from '../../services/records/verdict.js';
 import { instanceIdPrefix } from '../../services/spec/app-id.js';
 import { projectNameOf } from '../../services/spec/project-spec.js';
+import { isVolumeOfProject } from '../../wire/app-reservations.js';
 import type { Problem, Symptom } from '../../wire/gen/mesoctl-problems.js';
 import type { WhyExplanation } from '../fields/health/problems.js';
 import { type ExplainClient, toEvidence } from './explanation.js';
@@ -93,9 +94,7 @@ export function concernsProject(name: string, routes: readonly ServedRoute[]): C
   return (entry) => {
     const { id, kind } = entry.subject;
     if (kind === 'app' || kind === 'job') return projectNameOf(id) === name;
-    // The scheduler identifies a volume by its app or name, and an agent by its persistence id.
-    if (kind === 'volume') return [`/${name}/`, `/${name}:`, `${name}_`, `${name}#`].some((one) => id.startsWith(one));
-    return concernsRoutes(routes)(entry);
+    return kind === 'volume' ? isVolumeOfProject(id, name) : concernsRoutes(routes)(entry);
   };
 }
 

@@ -33,7 +33,6 @@ export function extendAbsorbed(problems: readonly Episode[][], gapSeconds: numbe
 
 /** A cause outside the workload, such as a firewall, has really ended if its symptoms move to a less basic cause. */
 function canAbsorb(later: Problem, earlier: Problem): boolean {
-  if (later.id === earlier.id) return false;
   if (compareCauses(later, earlier) < 0) return true;
   return ['OTHER', 'RELEASE'].includes(earlier.cause) && (hasSharedCause(later) || !hasSharedCause(earlier));
 }

@@ -1,5 +1,6 @@
 /** Decides which problems the operators' silences cover. Pure; times are Unix seconds. */
 
+import { isVolumeOfProject } from '../../../wire/app-reservations.js';
 import type { Silence } from '../../../wire/gen/mesoctl-history.js';
 import type { Problem, ProblemSubject } from '../../../wire/gen/mesoctl-problems.js';
 
@@ -27,17 +28,13 @@ function silenceEndOf({ omitted = [], subject, symptoms = [] }: Problem, silence
   return Math.min(...ends);
 }
 
-/**
- * A project has the apps `/shop/web`, the jobs `shop.migrate`, and the volumes `/shop:data` and `/shop/db/INSTANCE`. Agents
- * name those volumes by their persistence ids, `shop#data#UUID` and `shop_db#data#UUID`.
- */
+/** A project has apps such as `/shop/web`, jobs such as `shop.migrate`, and volumes. An app has only volumes. */
 function isPartOf({ id, kind }: ProblemSubject, owner: ProblemSubject): boolean {
   if (kind === owner.kind) return id === owner.id;
-  return listPrefixes(kind, owner).some((prefix) => id.startsWith(prefix));
-}
-
-function listPrefixes(kind: string, { id, kind: ownerKind }: ProblemSubject): readonly string[] {
-  if (ownerKind === 'app') return kind === 'volume' ? [`${id}/`, `${id.slice(1).replaceAll('/', '_')}#`] : [];
-  if (kind === 'job') return [`${id}.`];
-  return kind === 'app' || kind === 'volume' ? [`/${id}/`, `/${id}:`, `${id}_`, `${id}#`] : [];
+  if (owner.kind === 'app') {
+    const ofPersistenceId = `${owner.id.slice(1).replaceAll('/', '_')}#`;
+    return kind === 'volume' && (id.startsWith(`${owner.id}/`) || id.startsWith(ofPersistenceId));
+  }
+  if (kind === 'volume') return isVolumeOfProject(id, owner.id);
+  return kind === 'job' ? id.startsWith(`${owner.id}.`) : kind === 'app' && id.startsWith(`/${owner.id}/`);
 }
