@@ -184,7 +184,7 @@ export function evacuateAgent(context: ServicesContext, agentId: string, action:
   context.volumes.storage.invalidate();
   if (action === 'move') stopMembers(context, agentId);
   const all = [...appsOnAgent(state, agentId)];
-  // A drain waits for these instances, so it withdraws while there are any only if its deadline has expired.
+  // A drain waits for these instances before it withdraws. If any remain at that point, its deadline has expired.
   const isAwaited = (one: Instance) => (one.isEvacuating && isStoppable(one)) || one.awaitedIngresses !== undefined;
   const isOverdue = all.some(({ instances }) => instances.some(isAwaited));
   for (const found of all) {

@@ -97,7 +97,7 @@ function deployDueVersions(context: ServicesContext, appEntry: AppEntry): boolea
   const deployment = state.deployments.get(state.lockOf(id) ?? '');
   if (deployment !== undefined)
     return isStalledByOtherApps(context, id, deployment) && addDueSecretUpdate(context, appEntry, deployment.id);
-  // This is a new change, so the `--force` of an earlier one no longer applies.
+  // `--force` applies only to the change that had it.
   appEntry.forcedAt = undefined;
   beginRestartDeployment(context, app, by);
   if (rollout !== undefined) storeApp(context, state.setApp({ ...appEntry.app, precedingRollout: rollout }));

@@ -84,7 +84,7 @@ export function hostUserOf(spec: App['spec'] | Job['spec']['run']): string | und
   return spec.imageSemantics === 'docker' ? spec.hostUser : spec.user;
 }
 
-/** The certificate of one host is not the problem of its ingress, which would hide a later outage of all its hosts. */
+/** A broken certificate is a separate problem. As part of the ingress's problem, it would hide a later outage of that ingress. */
 function toIngressSymptom({ spec }: App, problem: ServiceProblem): Symptom {
   const symptom = { ...toSymptom(problem), role: spec.role, user: hostUserOf(spec) };
   const { cause, code, summary } = problem;

@@ -35,7 +35,7 @@ export interface ContainerRun extends ContainerView {
   waits: boolean;
   kill: KillIntent | undefined;
   killTimer: TimerHandle | undefined;
-  /** Whether its launch may run the command, so that it can no longer be aborted. */
+  /** Whether the agent has let the launch run its command. Aborting such a launch has no effect. */
   isReleased: boolean;
 }
 
