@@ -333,7 +333,6 @@ export const SYSTEM_TIERS = [
     needs: ['root', 'iproute2', 'chromium-headless-shell', 'nginx', 'micromamba'],
     conda: { traefik: 3 },
     hasLongForm: true,
-    // Chromium aborts its requests with ERR_NETWORK_CHANGED whenever another test adds an interface to its namespace.
     hasPrivateNetwork: true,
   },
   {

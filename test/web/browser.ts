@@ -1,7 +1,9 @@
 /** Starts Chromium, opens pages, and collects their problems: console errors, requests to other hosts, axe violations, overflow. */
-import { existsSync } from 'node:fs';
+import { existsSync, mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
 import { delimiter, join } from 'node:path';
 import axe, { type RunOptions } from 'axe-core';
+import { execa } from 'execa';
 import {
   type BrowserContext,
   type BrowserContextOptions,
@@ -35,12 +37,14 @@ function findChromium(): string {
   return path;
 }
 
-export function startBrowser(): Promise<Chromium> {
-  return chromium.launch({ executablePath: findChromium(), args: FLAGS });
+export async function startBrowser(): Promise<Chromium> {
+  const directory = mkdtempSync(join(tmpdir(), 'mesoctl-browser-'));
+  const library = join(directory, 'hide-network-changes.so');
+  await execa`gcc -shared -fPIC -Wall -Wextra -Werror -o ${library} ${import.meta.dirname}/hide-network-changes.c`;
+  const env = { ...process.env, LD_PRELOAD: library };
+  const browser = await chromium.launch({ executablePath: findChromium(), args: FLAGS, env });
+  return browser.once('disconnected', () => rmSync(directory, { recursive: true }));
 }
-
-/** Chromium aborts its requests when the test's own agent adds or removes an interface. That is no error of the page. */
-const NETWORK_CHANGED = 'net::ERR_NETWORK_CHANGED';
 
 export type Browser = Pick<Chromium, 'newContext'>;
 
@@ -82,7 +86,6 @@ export async function visit(browser: Browser, url: string, options: BrowserConte
   const errors: string[] = [];
   const { host } = new URL(url);
   page.on('console', (message) => {
-    if (message.text() === `Failed to load resource: ${NETWORK_CHANGED}`) return;
     if (['error', 'warning'].includes(message.type())) errors.push(`console: ${message.text()}`);
   });
   await page.addInitScript(() =>
@@ -97,20 +100,10 @@ export async function visit(browser: Browser, url: string, options: BrowserConte
   });
   const messages: string[] = [];
   page.on('websocket', (socket) => socket.on('framereceived', ({ payload }) => messages.push(String(payload))));
-  const aborted = new Promise<'aborted'>((resolve) =>
-    page.on('requestfailed', (request) => {
-      if (request.failure()?.errorText === NETWORK_CHANGED) resolve('aborted');
-    }),
-  );
-  const loaded = page.goto(url).then(() =>
-    page.waitForSelector('h1').catch((cause: unknown) => {
-      throw new Error(`${url} has no heading after ${messages.length} messages. ${errors.join('\n')}`, { cause });
-    }),
-  );
-  if ((await Promise.race([aborted, loaded])) === 'aborted') {
-    await context.close();
-    return visit(browser, url, options);
-  }
+  await page.goto(url);
+  await page.waitForSelector('h1').catch((cause: unknown) => {
+    throw new Error(`${url} has no heading after ${messages.length} messages. ${errors.join('\n')}`, { cause });
+  });
   return { page, errors, messages, close: () => context.close() };
 }
 

@@ -74,5 +74,7 @@ export async function signIn(page: Page, user: string): Promise<void> {
   await page.getByLabel('Password').fill(PASSWORD);
   await page.keyboard.press('Enter');
   const out = page.getByRole('button', { name: `Sign out ${user}` });
-  await out.first().waitFor();
+  const failure = page.locator('#sign-in-error p');
+  await out.or(failure).first().waitFor();
+  assert.deepEqual(await failure.allInnerTexts(), [], `the sign-in of ${user} failed`);
 }
