@@ -276,6 +276,13 @@ export const SYSTEM_TIERS = [
     hasLongForm: true,
   },
   {
+    name: 'fuzz',
+    summary: 'coverage-guided fuzzing of the code that reads untrusted bytes',
+    needs: ['micromamba'],
+    installers: ['fuzz/install-jazzer.ts'],
+    hasLongForm: true,
+  },
+  {
     name: 'upgrade',
     summary: 'rolling upgrades from the older releases, and clusters of two releases',
     needs: ['git-history'],
@@ -405,7 +412,7 @@ export const JOBS = {
   compatibility: [
     ...['guest', 'upgrade', 'scripts', 'frameworks', 'clients', 'release', 'node', 'interop', 'drivers', 'languages'],
     ...['engines', 'guides', 'journey', 'images', 'backups', 'docker', 'api', 'year', 'properties', 'simulation'],
-    ...['replicas', 'storage'],
+    ...['replicas', 'storage', 'fuzz'],
   ],
 };
 
