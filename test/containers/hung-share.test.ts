@@ -3,13 +3,16 @@ import { chmodSync, mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync }
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { AGENT_RESOURCES, Framework, type Task } from '../e2e/agent-fixture.js';
+import { Framework, type Task } from '../e2e/agent-fixture.js';
 import { mesoctl } from '../e2e/cli-process.js';
 import type { Json } from '../harness/api.mjs';
 import { type Cluster, startCluster } from '../harness/cluster.mjs';
+import { VolumePlugin } from '../harness/volume-plugin.js';
 
 /** More than the threads that Node has for file systems. */
 const TASKS_PER_CASE = 5;
+/** More than the agent's slots for launches and for downloads. */
+const LARGE_CASES: Readonly<Record<string, number>> = { 'a host volume': 70, 'a file to fetch': 35 };
 /** Only the agent's mount namespace has the mount, and it ends when the agent's copy of the descriptor is closed. */
 const MOUNT =
   'exec 9<>/dev/fuse && mount -n -i -c -t fuse -o fd=9,rootmode=40755,user_id=0,group_id=0,allow_other share "$0" && exec "$@"';
@@ -18,9 +21,15 @@ const root = mkdtempSync(join(tmpdir(), 'mesoctl-hung-share-'));
 const share = join(root, 'share');
 const withVolume = (volume: Json) => ({ container: { type: 'MESOS', volumes: [{ mode: 'RW', ...volume }] } });
 const onShare = withVolume({ host_path: `${share}/data`, container_path: 'data' });
+const DRIVER_VOLUME = { driver: 'shares', name: 'share' };
+const plugin = new VolumePlugin(root);
 const CASES: Readonly<Record<string, { readonly command?: Json; readonly info?: Json }>> = {
   'a host volume': { info: onShare },
   "another user's host volume": { command: { value: 'true', user: 'nobody' }, info: onShare },
+  "another user's volume of a driver": {
+    command: { value: 'true', user: 'nobody' },
+    info: withVolume({ container_path: 'data', source: { type: 'DOCKER_VOLUME', docker_volume: DRIVER_VOLUME } }),
+  },
   'a link to the share': { info: withVolume({ host_path: `${root}/link`, container_path: 'data' }) },
   'a mount point': { info: withVolume({ host_path: `${root}/healthy`, container_path: `${share}/data` }) },
   'an image directory': {
@@ -43,13 +52,16 @@ beforeAll(async () => {
   writeFileSync(join(root, 'healthy/file'), 'fine\n');
   symlinkSync('share/data', join(root, 'link'));
   const launcher = ['unshare', '--mount', 'sh', '-c', MOUNT, share];
-  const agent = { resources: AGENT_RESOURCES, args: ['--containerizers=mesos,lxc'], launcher };
-  cluster = await startCluster({ agents: 1, master: { args: ['--filter-gpu-resources=false'] }, agent });
+  await plugin.listen(join(root, 'plugins/shares.sock'));
+  const args = ['--containerizers=mesos,lxc', `--volume-driver-dirs=${root}/plugins`];
+  const agent = { resources: 'cpus:16;mem:8192;disk:1024', args, launcher };
+  cluster = await startCluster({ agents: 1, agent });
   chmodSync(cluster.scratchDir, 0o755);
 });
 
 afterAll(async () => {
   await cluster?.stop();
+  await plugin.close();
   rmSync(root, { recursive: true, force: true });
 });
 
@@ -57,7 +69,7 @@ it('other tasks start, show their logs and stop, and the tasks on the share can 
   const framework = await Framework.subscribe(cluster);
   const blocked = new Map<string, Task[]>();
   for (const [name, { command = 'true', info }] of Object.entries(CASES))
-    blocked.set(name, await framework.startAll(Array(TASKS_PER_CASE).fill(command), { info }));
+    blocked.set(name, await framework.startAll(Array(LARGE_CASES[name] ?? TASKS_PER_CASE).fill(command), { info }));
 
   const command = { value: 'cat data/file file; sleep 1000', uris: [{ value: `${root}/healthy/file` }] };
   const info = withVolume({ host_path: `${root}/healthy`, container_path: 'data' });

@@ -1,8 +1,8 @@
 /** The docker/volume isolator, which provides requested volumes through Docker volume drivers (volumes/drivers). */
 import type * as mesos from '../../wire/gen/mesos.js';
-import { chownIfEmpty } from '../volumes/drivers/chown-if-empty.js';
 import type { VolumeDrivers } from '../volumes/drivers/volume-drivers.js';
 import { parseDriverVolume } from '../volumes/drivers/volume-requests.js';
+import { chownIfEmpty } from '../volumes/host-access.js';
 import { createIsolator, type Isolator } from './isolator.js';
 
 export function dockerVolumeIsolator(drivers: VolumeDrivers): Isolator {
@@ -17,7 +17,7 @@ export function dockerVolumeIsolator(drivers: VolumeDrivers): Isolator {
       );
       const owner = context?.owner;
       if (owner !== undefined && owner.uid !== 0)
-        await Promise.all(directories.map((directory) => chownIfEmpty(directory, owner)));
+        await Promise.all(directories.map((directory) => chownIfEmpty(directory, owner, context?.signal)));
       return { volumeSources: new Map(requested.map((volume, at) => [volume, directories[at] ?? ''])) };
     },
     cleanup: (containerId) => drivers.release(containerId),

@@ -5,6 +5,7 @@
  * - `--ids DIR...`: probes idmapped mounts (probe.c)
  * - `--search UID GIDS DIR...`: probes a user's search permission (probe.c)
  * - `--inspect PATH...`, `--mkdir DIR IDS... NAME...`: resolve and create a task's host paths (host-paths.c)
+ * - `--chown DIR UID GID MODE`: gives an empty volume to a task's user (host-paths.c)
  * - `--projects`: manages project quotas (project-quotas.c)
  * - `--nodes`: creates extended attributes and device nodes in image layers (layer-nodes.c)
  * - `--networks DIR`: manages network namespaces (netns.c)
@@ -48,6 +49,7 @@ int main(int argc, char *argv[]) {
   if (argc >= 4 && strcmp(argv[1], "--search") == 0) return probe_search(argv + 2);
   if (argc >= 2 && strcmp(argv[1], "--inspect") == 0) return inspect_paths(argv + 2);
   if (argc >= 6 && strcmp(argv[1], "--mkdir") == 0) return make_directories(argv + 2);
+  if (argc == 6 && strcmp(argv[1], "--chown") == 0) return chown_if_empty(argv + 2);
   if (argc >= 2 && strcmp(argv[1], "--nodes") == 0) return serve_nodes();
   if (argc >= 2 && strcmp(argv[1], "--projects") == 0) return serve_projects();
   if (argc >= 2 && strcmp(argv[1], "--disk") == 0) return serve_disk();

@@ -13,8 +13,8 @@ import { isMaskingMount } from '../isolators/namespaces/namespaces-mnt.js';
 import type { Owner } from '../sandbox/mkdir-beneath.js';
 import type { UserIds } from '../users/users.js';
 import { createMountPoints } from './create-mount-points.js';
-import { chownIfEmpty } from './drivers/chown-if-empty.js';
 import type { FileMountPoints } from './file-mount-points.js';
+import { chownIfEmpty } from './host-access.js';
 import { stageHostMounts } from './host-mount-points.js';
 import { resolveOrCreateHostPath } from './host-path.js';
 import { openImageVolume } from './image-volume.js';
@@ -119,7 +119,7 @@ export async function prepareContainerVolumes(
   const staged = spec.root === undefined ? await stageHostMounts(found, { ...rules, sandboxDir }) : undefined;
   const volumes = staged?.volumes ?? found;
   if (spec.docker !== undefined && isAgentRoot)
-    await chownNewVolumes(volumes, containerUser, hostUser ?? { uid: 0, gid: 0 });
+    await chownNewVolumes(volumes, containerUser, hostUser ?? { uid: 0, gid: 0 }, signal);
   const all = [...volumes, ...inMemory];
   await fileMountPoints.record(spec.containerId, all);
   await createMountPoints({ sandboxDir, topDir, volumes, mounts, owner, ownerInVolumes: containerUser });
@@ -141,14 +141,19 @@ export async function prepareContainerVolumes(
  * Sets the owner that a new volume has unless the image has a directory at its path. That is the container's root, as under Docker, or the task's
  * user for a volume that is only in the sandbox.
  */
-async function chownNewVolumes(volumes: readonly ResolvedVolume[], user: Owner, containerRoot: Owner): Promise<void> {
+async function chownNewVolumes(
+  volumes: readonly ResolvedVolume[],
+  user: Owner,
+  containerRoot: Owner,
+  signal: AbortSignal,
+): Promise<void> {
   const persistent = volumes.filter(({ isPersistent }) => isPersistent === true);
   const inImage = new Set(
     persistent.filter(({ containerPath }) => containerPath.startsWith('/')).map(({ source }) => resolve(source)),
   );
   for (const { readOnly, source } of persistent) {
-    if (inImage.has(resolve(source))) await chownIfEmpty(source, containerRoot, READABLE_BY_ALL);
-    else if (!readOnly) await chownIfEmpty(source, user);
+    if (inImage.has(resolve(source))) await chownIfEmpty(source, containerRoot, signal, READABLE_BY_ALL);
+    else if (!readOnly) await chownIfEmpty(source, user, signal);
   }
 }
 

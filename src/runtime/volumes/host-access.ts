@@ -109,3 +109,16 @@ export async function makeHostDirectories(
     throw new Error(`'${name}' is not a directory (symbolic links are not followed)`);
   throw new Error(`'${name}' cannot be ${index < 0 ? 'opened' : 'created'}: ${describeErrno(errno)}`);
 }
+
+/**
+ * Gives an empty directory that belongs to root to `owner`, so that a task can write to it. A volume with data keeps its
+ * owner, and so does a share that forbids the change.
+ */
+export async function chownIfEmpty(
+  directory: string,
+  { gid, uid }: Owner,
+  signal?: AbortSignal,
+  addedMode = 0,
+): Promise<void> {
+  await accessHostPath(directory, ['--chown', directory, ...[uid, gid, addedMode].map(String)], signal);
+}

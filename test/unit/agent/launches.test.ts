@@ -74,6 +74,25 @@ describe('container launches', () => {
     expect(kinds()).toHaveLength(4);
   });
 
+  test('give up their slots only when none of them has ended for five seconds', async () => {
+    vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
+    onTestFinished(() => void vi.useRealTimers());
+    const { kinds, launches } = create(2);
+    const countStartedAfter = async (ms: number) => {
+      vi.advanceTimersByTime(ms);
+      await turns();
+      return kinds().filter((kind) => kind === 'container-starting').length;
+    };
+    for (const id of ['c1', 'c2', 'c3', 'c4', 'c5', 'c6']) launches.begin(request(id));
+    expect(await countStartedAfter(4_999)).toBe(2);
+    launches.release('c1');
+    expect(await countStartedAfter(0)).toBe(3);
+    expect(await countStartedAfter(4_999)).toBe(3);
+    expect(await countStartedAfter(1)).toBe(5);
+    launches.release('c2');
+    expect(await countStartedAfter(0)).toBe(5);
+  });
+
   test('of a burst are spread over several ticks, in order, without waiting for a release', async () => {
     const { events, launches } = create(100);
     const ids = Array.from({ length: 20 }, (_, index) => `c${index}`);

@@ -30,6 +30,11 @@ const VOLUME_WAIT_REPORT_MS = 500;
  * containers of a burst while the agent prepares the rest.
  */
 const MAX_STARTS_PER_TICK = 8;
+/**
+ * The slots limit work, not waiting. If all are taken and none of their launches ends for this long, those launches
+ * wait for something else, such as a share that hangs. They continue without a slot.
+ */
+const SLOT_RELEASE_MS = 5_000;
 
 export interface ContainerLaunchQueueOptions {
   readonly containerizer: Pick<Containerizer, 'launch' | 'destroy' | 'status'>;
@@ -60,7 +65,8 @@ export class ContainerLaunchQueue {
   readonly #byContainer = new Map<string, Launch>();
   readonly #downloads: DownloadProgressPoller | undefined;
   #queue: Launch[] = [];
-  #running = 0;
+  readonly #slotHolders = new Set<Launch>();
+  #slotReleaseTimer: NodeJS.Timeout | undefined;
   #startsInTick = 0;
   #closed = false;
 
@@ -143,16 +149,21 @@ export class ContainerLaunchQueue {
   }
 
   #next(): void {
-    while (this.#running < this.#options.maxConcurrent && this.#startsInTick < MAX_STARTS_PER_TICK) {
+    const { maxConcurrent } = this.#options;
+    while (this.#slotHolders.size < maxConcurrent && this.#startsInTick < MAX_STARTS_PER_TICK) {
       const launch = this.#queue.shift();
       if (launch === undefined) return;
-      this.#running += 1;
+      this.#slotHolders.add(launch);
+      if (this.#slotHolders.size === maxConcurrent)
+        this.#slotReleaseTimer = setTimeout(() => this.#releaseSlots([...this.#slotHolders]), SLOT_RELEASE_MS).unref();
       this.#countStart();
-      void this.#run(launch).finally(() => {
-        this.#running -= 1;
-        this.#next();
-      });
+      void this.#run(launch).finally(() => this.#releaseSlots([launch]));
     }
+  }
+
+  #releaseSlots(launches: readonly Launch[]): void {
+    for (const launch of launches) if (this.#slotHolders.delete(launch)) clearTimeout(this.#slotReleaseTimer);
+    this.#next();
   }
 
   #countStart(): void {

@@ -1,11 +1,13 @@
 #define _GNU_SOURCE
 #include "filesystem/host-paths.h"
 
+#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -55,4 +57,28 @@ int make_directories(char *const args[]) {
   for (char *const *name = args + 4; dir >= 0 && *name != NULL; name++, index++) dir = enter(dir, *name, uid, gid);
   if (dir < 0) printf("%d %d", errno, index);
   return fflush(stdout) != 0;
+}
+
+static bool is_empty(DIR *dir) {
+  errno = 0;
+  for (struct dirent *entry; (entry = readdir(dir)) != NULL;) {
+    const char *name = entry->d_name;
+    if (strcmp(name, ".") != 0 && strcmp(name, "..") != 0 && strcmp(name, "lost+found") != 0) return false;
+  }
+  return errno == 0;
+}
+
+int chown_if_empty(char *const args[]) {
+  uid_t uid = (uid_t)strtoll(args[1], NULL, 10);
+  gid_t gid = (gid_t)strtoll(args[2], NULL, 10);
+  mode_t added = (mode_t)strtoll(args[3], NULL, 10);
+  DIR *dir = opendir(args[0]);
+  if (dir == NULL) return 0;
+  int fd = dirfd(dir);
+  struct stat info;
+  bool is_new = fstat(fd, &info) == 0 && info.st_uid == 0 && is_empty(dir);
+  if (is_new && ((added != 0 && fchmod(fd, (info.st_mode & 07777) | added) < 0) || fchown(fd, uid, gid) < 0))
+    perror("cannot change the owner");
+  closedir(dir);
+  return 0;
 }

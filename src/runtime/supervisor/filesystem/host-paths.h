@@ -10,5 +10,10 @@ int inspect_paths(char *const paths[]);
  * caller. Prints "errno index" for a failure, where the index -1 is the existing directory.
  */
 int make_directories(char *const args[]);
+/*
+ * Changes the owner of a directory that is empty and belongs to root. `args` are its path, the new uid and gid, and
+ * permission bits to add. Always returns 0, because a share may forbid the change and manage access itself.
+ */
+int chown_if_empty(char *const args[]);
 
 #endif
