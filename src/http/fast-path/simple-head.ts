@@ -19,7 +19,8 @@ export interface SimpleRequestHead {
 }
 
 const HEADER = /^([A-Za-z0-9-]+):([\x20-\x7e]*)$/;
-const NOT_PLAIN = ['transfer-encoding', 'content-encoding', 'expect', 'upgrade'];
+/** Node's parser treats Proxy-Connection like Connection, and returns Set-Cookie as a list. */
+const NOT_PLAIN = ['transfer-encoding', 'content-encoding', 'expect', 'upgrade', 'proxy-connection', 'set-cookie'];
 
 /** Returns the rule's path that the request line in `text` matches, if any. */
 export function matchFastPath(text: string, { paths }: FastPathRule): string | undefined {
