@@ -60,20 +60,26 @@ export class ProtobufReader {
 
   /** Reads a length prefix and checks it against the remaining input. */
   length(): number {
-    const length = this.uint32();
+    const length = this.#unsigned();
     if (length > this.end - this.position) throw truncated();
     return length;
   }
 
-  /** Reads a varint and returns its low 32 bits, unsigned. */
-  uint32(): number {
+  /** Reads a varint without discarding its high bits. The result is exact below 2^53. */
+  #unsigned(): number {
     const first = this.position < this.end ? (this.#buffer[this.position] as number) : 0x80;
     if (first < 0x80) {
       this.position += 1;
       return first;
     }
     this.#varint();
-    return this.#low;
+    return this.#high === 0 ? this.#low : this.#high * TWO_32 + this.#low;
+  }
+
+  /** Reads a varint and returns its low 32 bits, unsigned. */
+  uint32(): number {
+    const value = this.#unsigned();
+    return value < TWO_32 ? value : this.#low;
   }
 
   int32(): number {
@@ -183,8 +189,8 @@ export class ProtobufReader {
 
   /** Reads a field tag, a varint that must fit in 32 bits. */
   tag(): number {
-    const tag = this.uint32();
-    if (tag >= 0x80 && this.#high !== 0) throw new WireDecodeError('field number is too large');
+    const tag = this.#unsigned();
+    if (tag >= TWO_32) throw new WireDecodeError('field number is too large');
     return tag;
   }
 
