@@ -37,9 +37,14 @@ export function detectCompression(head: Buffer): Compression | undefined {
   return MAGIC.find(([magic]) => magic.test(hex))?.[1];
 }
 
+/** Whether one of Node's decompressors rejected its input. Their codes start with `Z_` or `ZSTD_`. */
+export function isZlibError(error: unknown): boolean {
+  return (error as NodeJS.ErrnoException).code?.startsWith('Z') === true;
+}
+
 /**
- * Decompresses `source`. Throws MissingProgram before the first byte, ArchiveFailure for invalid data, and any error of
- * `source`.
+ * Decompresses `source`. Throws MissingProgram before the first byte, ArchiveFailure or a zlib error for invalid data,
+ * and any error of `source`.
  */
 export function decompress(source: ByteStream, compression: Compression | undefined): ByteStream {
   if (compression === undefined) return source;

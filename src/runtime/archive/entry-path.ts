@@ -23,6 +23,16 @@ export function invalidFileNameError(path: string): ArchiveFailure {
   return new ArchiveFailure(`${quoteTruncatedPath(path)} is not a valid file name`);
 }
 
+/** Rethrows an error. A name or a size that exceeds the file system's limits becomes an ArchiveFailure that names the entry. */
+export function rethrowForEntry(path: string, error: unknown): never {
+  const { code } = error as NodeJS.ErrnoException;
+  if (code !== 'ENAMETOOLONG' && code !== 'EFBIG') throw error;
+  const reason = code === 'EFBIG' ? 'the file is too large' : 'a name is too long';
+  throw new ArchiveFailure(`cannot create ${quoteTruncatedPath(path)}: ${reason} for the file system`, {
+    cause: error,
+  });
+}
+
 /** Quotes and truncates a path for an error message. */
 export function quoteTruncatedPath(path: string): string {
   return JSON.stringify(path.length > MAX_SHOWN_CHARS ? `${path.slice(0, MAX_SHOWN_CHARS)}...` : path);

@@ -1,6 +1,7 @@
 /** Extracts a tar stream. Device entries are rejected. */
 import { closeSync, ftruncateSync } from 'node:fs';
 import type { ByteStream } from '../archive/byte-reader.js';
+import { rethrowForEntry } from '../archive/entry-path.js';
 import { type TarEntry, TarReader } from '../archive/tar-reader.js';
 import { FetchFailure } from './fetch-failure.js';
 import { type SandboxTreeWriter, setModificationTime } from './sandbox-tree.js';
@@ -9,7 +10,7 @@ export async function unpackTar(source: ByteStream, tree: SandboxTreeWriter): Pr
   const reader = new TarReader(source);
   try {
     for (let entry = await reader.next(); entry !== undefined; entry = await reader.next())
-      await unpackEntry(entry, reader, tree);
+      await unpackEntry(entry, reader, tree).catch((error: unknown) => rethrowForEntry(entry.path, error));
     await reader.finish();
   } finally {
     await reader.close();

@@ -4,7 +4,8 @@ import { pipeline } from 'node:stream';
 import { setImmediate as yieldToEventLoop } from 'node:timers/promises';
 import { crc32, createInflateRaw, inflateRawSync } from 'node:zlib';
 import type { ByteStream } from '../archive/byte-reader.js';
-import { type Compression, decompress } from '../archive/compression.js';
+import { type Compression, decompress, isZlibError } from '../archive/compression.js';
+import { rethrowForEntry } from '../archive/entry-path.js';
 import { decodeRawFileName } from '../archive/raw-name.js';
 import { FetchFailure } from './fetch-failure.js';
 import { readFileRange } from './fetch-source.js';
@@ -31,14 +32,18 @@ export async function unpackZip(file: number, fileSize: number, tree: SandboxTre
   let count = 0;
   for (const entry of readZipDirectory(file, fileSize)) {
     if (++count % ENTRIES_PER_TICK === 0) await yieldToEventLoop();
-    const name = JSON.stringify(entry.path);
-    if (entry.isEncrypted) throw new FetchFailure(`${name} is encrypted`);
-    if (!PLAIN_KINDS.includes(entry.mode & KIND))
-      throw new FetchFailure(`${name} is a device or another special file, which is not allowed in a sandbox`);
-    if (entry.isDirectory) tree.makeDirectory(entry.path, entry.mode || 0o755);
-    else if ((entry.mode & KIND) === LINK) tree.makeLink(entry.path, await readLinkTarget(file, fileSize, entry));
-    else await unpackFile(file, fileSize, entry, tree);
+    await unpackEntry(file, fileSize, entry, tree).catch((error: unknown) => rethrowForEntry(entry.path, error));
   }
+}
+
+async function unpackEntry(file: number, fileSize: number, entry: ZipEntry, tree: SandboxTreeWriter): Promise<void> {
+  const name = JSON.stringify(entry.path);
+  if (entry.isEncrypted) throw new FetchFailure(`${name} is encrypted`);
+  if (!PLAIN_KINDS.includes(entry.mode & KIND))
+    throw new FetchFailure(`${name} is a device or another special file, which is not allowed in a sandbox`);
+  if (entry.isDirectory) tree.makeDirectory(entry.path, entry.mode || 0o755);
+  else if ((entry.mode & KIND) === LINK) tree.makeLink(entry.path, await readLinkTarget(file, fileSize, entry));
+  else await unpackFile(file, fileSize, entry, tree);
 }
 
 async function unpackFile(file: number, fileSize: number, entry: ZipEntry, tree: SandboxTreeWriter): Promise<void> {
@@ -67,11 +72,15 @@ async function readLinkTarget(file: number, fileSize: number, entry: ZipEntry): 
 async function* contentOf(file: number, fileSize: number, entry: ZipEntry): AsyncGenerator<Buffer> {
   let size = 0;
   let crc = 0;
-  for await (const chunk of inflated(file, fileSize, entry)) {
-    size += chunk.length;
-    if (size > entry.size) break;
-    crc = crc32(chunk, crc);
-    yield chunk;
+  try {
+    for await (const chunk of inflated(file, fileSize, entry)) {
+      size += chunk.length;
+      if (size > entry.size) break;
+      crc = crc32(chunk, crc);
+      yield chunk;
+    }
+  } catch (error) {
+    throw isZlibError(error) ? new FetchFailure(mismatchMessage(entry), error) : error;
   }
   if (size !== entry.size || crc !== entry.crc) throw new FetchFailure(mismatchMessage(entry));
 }

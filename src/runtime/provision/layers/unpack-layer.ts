@@ -2,6 +2,7 @@
 import { constants, ftruncateSync } from 'node:fs';
 import { ArchiveFailure } from '../../archive/archive-failure.js';
 import type { ByteStream } from '../../archive/byte-reader.js';
+import { rethrowForEntry } from '../../archive/entry-path.js';
 import { type TarEntry, TarReader } from '../../archive/tar-reader.js';
 import type { LayerMetadata } from '../store/layer-metadata.js';
 import type { InodeMetadata, LayerTreeWriter } from './layer-tree.js';
@@ -27,7 +28,10 @@ export async function unpackLayer(source: ByteStream, tree: LayerTreeWriter): Pr
   let bytes = 0;
   try {
     for (let entry = await reader.next(); entry !== undefined; entry = await reader.next()) {
-      bytes += await unpackEntry({ ...entry, path: tree.resolve(entry.path) }, reader, tree);
+      const path = tree.resolve(entry.path);
+      bytes += await unpackEntry({ ...entry, path }, reader, tree).catch((error: unknown) =>
+        rethrowForEntry(path, error),
+      );
     }
     await reader.finish();
     return { ...tree.finish(), bytes };

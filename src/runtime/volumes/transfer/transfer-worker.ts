@@ -1,6 +1,7 @@
 /** The worker process of one clone, export or import. The archive passes through its stdout or stdin. */
 import { once } from 'node:events';
 import { ArchiveFailure } from '../../archive/archive-failure.js';
+import { isZlibError } from '../../archive/compression.js';
 import { syncFileSystem } from '../../provision/store/flusher.js';
 import { describeSystemError } from '../../util/system-error.js';
 import { cloneVolume, packClone } from './clone-volume.js';
@@ -40,8 +41,7 @@ async function run(job: TransferJob): Promise<TransferOutcome> {
 
 function describeFailure(error: unknown): string {
   if (error instanceof ArchiveFailure) return error.message;
-  const isZlibError = (error as NodeJS.ErrnoException).code?.startsWith('Z') === true;
-  return `${isZlibError ? 'the compressed archive is truncated or corrupt: ' : ''}${describeSystemError(error)}`;
+  return `${isZlibError(error) ? 'the compressed archive is truncated or corrupt: ' : ''}${describeSystemError(error)}`;
 }
 
 process.once('message', (job: TransferJob) => {
