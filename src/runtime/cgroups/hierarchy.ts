@@ -112,6 +112,26 @@ export async function findAncestorWithProcesses(
   return undefined;
 }
 
+/**
+ * Returns whether this process can enable `controller` in every cgroup from the mount down to `path`. That differs by
+ * controller without root, because systemd delegates cpu, memory and pids to users, but not io.
+ */
+export async function canEnableController(
+  { mount }: CgroupHierarchy,
+  path: string,
+  controller: Controller,
+): Promise<boolean> {
+  for (const at of listCgroupPathsFromMount(mount, path)) {
+    const read = (file: string) => readFile(join(at, file), 'utf8').catch(() => undefined);
+    const enabled = await read('cgroup.subtree_control');
+    if (enabled === undefined || parseControllers(enabled).includes(controller)) continue;
+    const type = await read('cgroup.type');
+    if (type !== undefined && (type.trim() !== 'domain' || (await read('cgroup.procs')) !== '')) return false;
+    if (await access(join(at, 'cgroup.subtree_control'), constants.W_OK).catch(() => true)) return false;
+  }
+  return true;
+}
+
 /** Lists the cgroup paths from `mount` down to `path`, inclusive. */
 export function listCgroupPathsFromMount(mount: string, path: string): readonly string[] {
   const chain = [path];

@@ -11,6 +11,7 @@ import { MesoError } from '../../base/error.js';
 import { isRejection } from '../../base/rejection.js';
 import {
   type Controller,
+  canEnableController,
   findAncestorWithProcesses,
   findCgroupHierarchy,
   findWritableAncestor,
@@ -60,6 +61,8 @@ export interface IsolationProbeResults {
   readonly controllers: readonly string[];
   /** An ancestor cgroup that has processes, and so cannot enable controllers for containers. */
   readonly ancestorWithProcesses?: string | undefined;
+  /** Whether the io controller, if it exists, can be enabled for containers. */
+  readonly canEnableIo?: boolean | undefined;
   /** errno of starting a process in a new cgroup; 0 means success. Undefined if no cgroup is writable. */
   readonly trackingErrno?: number | undefined;
   /** Why NVIDIA GPUs are unusable. Undefined if they work. */
@@ -125,6 +128,7 @@ export async function probeIsolationSupport(options: ProbeOptions = {}): Promise
     cgroupMount: hierarchy?.mount,
     controllers: hierarchy?.controllers ?? [],
     ancestorWithProcesses,
+    canEnableIo: hierarchy && (await canEnableController(hierarchy, root, 'io')),
     trackingErrno: namespaces.get('tracking'),
     nvidiaUnavailable: 'missing' in nvidia ? nvidia : undefined,
   };
@@ -260,7 +264,7 @@ export interface StrongestIsolation {
   readonly reduced: readonly { readonly isolator: IsolatorName; readonly why: string }[];
 }
 
-/** Returns the default isolators that work on this host, plus a user namespace without root. Pure. */
+/** Returns the default isolators that work on this host, plus cgroups/io, and a user namespace without root. Pure. */
 export function strongestIsolation(probes: IsolationProbeResults): StrongestIsolation {
   const results = new Map(evaluateIsolators(probes).map((check) => [check.isolator, check]));
   const isSupported = (name: IsolatorName): boolean => {
@@ -281,6 +285,8 @@ export function strongestIsolation(probes: IsolationProbeResults): StrongestIsol
     if (fallback !== undefined) isolation.add(fallback);
     reduced.push({ isolator: name, why: results.get(name)?.missing ?? 'per-container cgroups are not available' });
   }
+  // Without limits it only counts, so its absence does not reduce the isolation and never prevents a start.
+  if (isSupported('cgroups/io') && probes.canEnableIo === true) isolation.add('cgroups/io');
   if (!probes.isRoot && [...isolation].some((name) => name.startsWith('namespaces/'))) isolation.add('namespaces/user');
   const tracked = probes.trackingErrno === 0 || isolation.has('namespaces/pid');
   return { isolation: tracked ? ISOLATORS.filter((name) => isolation.has(name)) : [], reduced };

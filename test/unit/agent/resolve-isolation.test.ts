@@ -4,7 +4,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { createLogger } from '../../../src/base/system/logger.js';
-import { resolveAgentIsolation, storeIsolation } from '../../../src/daemon/agent/shell/resolve-isolation.js';
+import {
+  namesIoIsolator,
+  resolveAgentIsolation,
+  storeIsolation,
+} from '../../../src/daemon/agent/shell/resolve-isolation.js';
 import { DEFAULT_ISOLATION } from '../../../src/runtime/isolators/names.js';
 import type { IsolationProbeResults } from '../../../src/runtime/isolators/requirements.js';
 
@@ -55,6 +59,19 @@ describe('isolation of an agent', () => {
     const first = await start(HYBRID, { hasRunBefore: false, requested: ['auto', 'linux/nnp', 'posix/disk'] });
     expect(first).toEqual(expect.arrayContaining(['posix/mem', 'namespaces/pid', 'linux/nnp', 'disk/du']));
     expect(await start(HYBRID)).not.toContain('linux/nnp');
+  });
+
+  it('adds cgroups/io where it can be enabled, and still starts once it cannot', async () => {
+    const withIo = { ...FULL, controllers: [...FULL.controllers, 'io'], canEnableIo: true };
+    expect(await start(withIo)).toContain('cgroups/io');
+    expect(await start({ ...withIo, canEnableIo: false })).not.toContain('cgroups/io');
+    await start(withIo);
+    expect(await start({ ...withIo, controllers: FULL.controllers })).not.toContain('cgroups/io');
+  });
+
+  it('applies --io-limits only if cgroups/io is named', () => {
+    const values = [undefined, ['auto'], ['auto', 'cgroups/io'], ['cgroups/blkio']];
+    expect(values.map((value) => namesIoIsolator(value))).toEqual([false, false, true, true]);
   });
 
   it('requires the full default set after an upgrade from a version that stored none', async () => {

@@ -1,4 +1,4 @@
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { chmodSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
@@ -6,6 +6,7 @@ import { systemClock } from '../../../src/base/system/clock.js';
 import { Cgroup } from '../../../src/runtime/cgroups/cgroup.js';
 import { cpuWeight, formatCpuMax, parseCpuLimit, parseCpuStatistics } from '../../../src/runtime/cgroups/cpu.js';
 import {
+  canEnableController,
   findAncestorWithProcesses,
   findCgroupHierarchy,
   findWritableAncestor,
@@ -271,6 +272,22 @@ describe('a cgroup, in a temp directory', () => {
     expect(await findAncestorWithProcesses({ mount: dir, controllers: [] }, root)).toBeUndefined();
     file('slice/cgroup.subtree_control', 'cpu memory pids\n');
     expect(await findAncestorWithProcesses(hierarchy, root)).toBeUndefined();
+  });
+
+  it('can enable a controller only in cgroups that are writable domains without processes', async () => {
+    const canEnable = () => canEnableController({ mount: dir, controllers: ['io'] }, join(dir, 'slice/mesos'), 'io');
+    mkdirSync(join(dir, 'slice'));
+    const empty = { subtree_control: 'cpu\n', type: 'domain\n', procs: '' };
+    const canEnableWith = (files: Partial<typeof empty>) => {
+      for (const [name, text] of Object.entries({ ...empty, ...files })) file(`slice/cgroup.${name}`, text);
+      return canEnable();
+    };
+    expect(await canEnableWith({ procs: '7\n' })).toBe(false);
+    expect(await canEnableWith({ type: 'domain threaded\n' })).toBe(false);
+    expect(await canEnableWith({ procs: '7\n', subtree_control: 'cpu io\n' })).toBe(true);
+    expect(await canEnableWith({})).toBe(true);
+    chmodSync(join(dir, 'slice/cgroup.subtree_control'), 0o444);
+    expect(await canEnable()).toBe(process.geteuid?.() === 0);
   });
 
   it('lists its supervisors of this and earlier releases, but not those of a further agent', async () => {

@@ -52,6 +52,12 @@ export async function resolveAgentIsolation(
   return all;
 }
 
+/** Whether --isolation names cgroups/io. Only then does --io-limits apply, although `auto` may enable the isolator. */
+export function namesIoIsolator(requested: readonly string[] = []): boolean {
+  const named = parseIsolation(requested);
+  return !isRejection(named) && named.includes('cgroups/io');
+}
+
 /** Whether the probes failed for lack of processes or memory. Such transient results must not decide the isolation. */
 function isProbeInconclusive({ namespaces }: IsolationProbeResults): boolean {
   return namespaces.size === 0 || [...namespaces.values()].some((errno) => errno === EAGAIN || errno === ENOMEM);

@@ -16,7 +16,7 @@ import { findMissingProgram } from '../../../runtime/lxc/programs.js';
 import { findLxcIsolationConflict } from '../../../runtime/lxc/support.js';
 import type { AgentConfig } from '../../config/agent-config.js';
 import { checkpointDirectory } from '../checkpoint/location.js';
-import { resolveAgentIsolation, storeIsolation } from '../shell/resolve-isolation.js';
+import { namesIoIsolator, resolveAgentIsolation, storeIsolation } from '../shell/resolve-isolation.js';
 
 export async function createAgentContainerizer(
   config: AgentConfig,
@@ -26,7 +26,8 @@ export async function createAgentContainerizer(
   const { isolation: requested, cgroupsRoot, logger } = options;
   const directory = checkpointDirectory(config.workDir);
   const isolation = await resolveAgentIsolation({ requested, cgroupsRoot, directory, hasRunBefore, logger });
-  const mesos = await createLinuxContainerizer({ ...options, isolation });
+  const ioLimits = namesIoIsolator(requested) ? options.ioLimits : undefined;
+  const mesos = await createLinuxContainerizer({ ...options, isolation, ioLimits });
   await storeIsolation(directory, mesos.isolation);
   warnIfNotTraversable(config, mesos.isolation, logger);
   if (config.containerizers.includes('lxc')) warnIfLxcUnavailable(mesos.isolation, logger);
