@@ -11,6 +11,7 @@ import { addExhaustionCases, addExhaustionDaemonCases } from './exhaustion-cases
 import { GuestCluster, GuestMaster } from './guest-cluster.mjs';
 import { addLimitsCases } from './limits-cases.mjs';
 import { addLxcCases } from './lxc-cases.mjs';
+import { addNeighbourCases } from './neighbour-cases.mjs';
 import { addOversubscriptionCases } from './oversubscription-cases.mjs';
 import { addPrivilegesCases } from './privileges-cases.mjs';
 import { addResizeCases } from './resize-cases.mjs';
@@ -22,6 +23,7 @@ runner.addTeardown(addContainerizerCases(runner));
 runner.addTeardown(addPrivilegesCases(runner));
 runner.addTeardown(addUserNamespaceCases(runner));
 runner.addTeardown(addLimitsCases(runner));
+runner.addTeardown(addNeighbourCases(runner));
 runner.addTeardown(addExhaustionCases(runner));
 runner.addTeardown(addDiskCases(runner));
 runner.addTeardown(addResizeCases(runner));

@@ -3,7 +3,7 @@
 import { BYTES_PER_MB } from '../../base/byte-units.js';
 import type { AgentClient } from '../../client/agent-client.js';
 import type { AgentEndpoint } from '../../client/agent-endpoint.js';
-import type { UsagePoint } from '../../wire/gen/mesoctl-agent.js';
+import type { IoRates, UsagePoint } from '../../wire/gen/mesoctl-agent.js';
 import type * as api from '../../wire/gen/mesoctl-api.js';
 import type * as mesos from '../../wire/gen/mesos.js';
 import { isTerminal } from '../../wire/task-state.js';
@@ -47,9 +47,9 @@ export async function pollTaskUsage(
       if (taken > 0) await clock.pause(intervalMs, signal);
       const now = await sample(client, subject, signal);
       if (now === undefined) return;
-      const workingSetMb =
-        now.mem_file_bytes && subject.containerId && (await fetchWorkingSetMb(client, subject.containerId, signal));
-      publish({ ...computeContainerUsage(now, before), workingSetMb: workingSetMb || undefined });
+      const extra = subject.containerId && (await fetchExtraUsage(client, subject.containerId, signal));
+      const workingSetMb = (now.mem_file_bytes && extra?.workingSetMb) || undefined;
+      publish({ ...computeContainerUsage(now, before), workingSetMb, io: extra?.io });
       before = now;
     }
   } finally {
@@ -81,14 +81,18 @@ export async function fetchUsageHistory(
   }
 }
 
-/** Fetches the memory without the inactive page cache, which Mesos's statistics lack. Undefined if the agent does too. */
-export async function fetchWorkingSetMb(
+/**
+ * Fetches what Mesos's statistics lack: the memory without the inactive page cache, and the network and disk rates.
+ * Each is undefined if the agent does not report it. Never rejects.
+ */
+export async function fetchExtraUsage(
   client: AgentClient,
   container_id: mesos.ContainerID,
   signal: AbortSignal,
-): Promise<number | undefined> {
+): Promise<{ readonly workingSetMb: number | undefined; readonly io: IoRates | undefined }> {
   const call = client.callExtension({ type: 'CONTAINER_USAGE', container_usage: { container_id } }, signal);
-  return megabytes((await call.catch(() => undefined))?.working_set_bytes);
+  const response = await call.catch(() => undefined);
+  return { workingSetMb: megabytes(response?.working_set_bytes), io: response?.io };
 }
 
 interface TaskContainerRef {

@@ -1,4 +1,5 @@
 /** The commands that screens send to the command dispatcher, and the results that they receive. */
+import type { IoRates } from '../../wire/gen/mesoctl-agent.js';
 import type { Response_Match } from '../../wire/gen/mesoctl-api.js';
 import type { TableName } from '../fields/rows.js';
 import type { AppChange, AppUsage, JobChange, ProjectChange } from '../fields/services/service-rows.js';
@@ -127,4 +128,5 @@ export interface ContainerUsage {
   readonly cpusLimit: number | undefined;
   /** Disk space used by the sandbox. Undefined unless the agent runs the `disk/du` isolator. */
   readonly diskMb: number | undefined;
+  readonly io?: IoRates | undefined;
 }

@@ -7,6 +7,7 @@ import { formatAge, formatCountWithNoun, formatLocalDateTime } from '../../base/
 import { simplifyFailureMessage } from '../../services/api/messages/plain-cause.js';
 import type { AppReport } from '../../services/api/reports.js';
 import { liveTaskIds } from '../../services/records/instances.js';
+import { isRequestProblem } from '../../services/records/problems.js';
 import type { WhyExplanation } from '../fields/health/problems.js';
 import { targetsText } from '../fields/services/app.js';
 import { describeNetworkVolumes } from '../fields/services/app-volumes.js';
@@ -37,7 +38,15 @@ export async function explainApp(
   const taskIds = instances
     .filter(({ isAgentAway, phase }) => phase === 'running' && !isAgentAway)
     .flatMap(liveTaskIds);
-  const taskId = findUnhealthyTask(report) ?? (problem?.code === 'restarted' ? taskIds[0] : problem?.taskId);
+  const unhealthy = findUnhealthyTask(report);
+  const taskId = unhealthy ?? (problem?.code === 'restarted' ? taskIds[0] : problem?.taskId);
+  const workload = {
+    ...spec,
+    name: verdict.subject.name,
+    taskIds: taskIds.toSorted((a, b) => Number(b === taskId) - Number(a === taskId)),
+    isFailing: unhealthy !== undefined || (problem !== undefined && isRequestProblem(problem)),
+    hasAdvice: (verdict.advice ?? problem) !== undefined,
+  };
   const [problems, activity, ofPorts, ofMaster, ...ofAgents] = await Promise.all([
     fetchProblems(client, signal),
     taskId && taskIds.includes(taskId) && describeActivity(client, { reservedCpus: spec.cpus, taskId }, signal),
@@ -45,7 +54,7 @@ export async function explainApp(
     explainAppPlacement(client, report, signal),
     explainOccupiedReservation(client, report, signal),
     explainSilentAgents(client, report, signal).then(
-      (silent) => silent ?? explainImpairedTasks(client, { ...spec, name: verdict.subject.name, taskIds }, signal),
+      (silent) => silent ?? explainImpairedTasks(client, workload, signal),
     ),
     explainBlockedBridge(client, [report], signal),
   ]);

@@ -1,6 +1,6 @@
 /**
  * Queries agents for problems that produce no status update. A task stays TASK_RUNNING when it reaches its pids or CPU
- * limit, or its Docker Engine stops.
+ * limit, its Docker Engine stops, or a neighbour saturates its disk.
  */
 import { formatCountWithNoun } from '../../base/text/format.js';
 import { sh } from '../../base/text/shell-word.js';
@@ -9,7 +9,14 @@ import type { OperatorClient } from '../../client/operator-client.js';
 import { suggestFailureRemedy } from '../../services/api/messages/failure-remedy.js';
 import { type LabelledCause, parseLabelledCause } from '../../wire/failure-cause.js';
 import { taskContainerId } from '../fields/entities/task-detail.js';
+import {
+  describeDiskNeighbour,
+  describeLargestTraffic,
+  describeReachedLimits,
+  type IoDiagnosis,
+} from '../fields/entities/task-io.js';
 import type { WhyExplanation } from '../fields/health/problems.js';
+import { withEvidence } from './explanation.js';
 
 type Client = Pick<OperatorClient, 'accessToAgent' | 'find'>;
 
@@ -17,7 +24,12 @@ interface RunningWorkload {
   readonly name: string;
   readonly mem: number;
   readonly disk: number;
+  /** The running tasks. Those that fail requests or checks come first. */
   readonly taskIds: readonly string[];
+  /** Whether requests or health checks are failing. */
+  readonly isFailing?: boolean;
+  /** Whether the caller has advice, which a slow disk must not replace. */
+  readonly hasAdvice?: boolean;
 }
 
 const MAX_TASKS = 20;
@@ -43,10 +55,29 @@ export async function explainImpairedTasks(
   workload: RunningWorkload,
   signal: AbortSignal,
 ): Promise<WhyExplanation | undefined> {
-  const results = await Promise.all(
-    workload.taskIds.slice(0, MAX_TASKS).map((id) => diagnose(client, id, signal).catch(() => undefined)),
+  const responses = await Promise.all(
+    workload.taskIds.slice(0, MAX_TASKS).map((id) => queryAgent(client, id, false, signal).catch(() => undefined)),
   );
-  const found = results.find((result) => result && result.cause !== 'cpu-limit') ?? results.find(Boolean);
+  const diagnoses = responses.filter((response) => response !== undefined);
+  const findFirst = <Text>(describe: (one: IoDiagnosis) => Text) => diagnoses.map(describe).find(Boolean);
+  const ofCause = explainCause(workload, diagnoses);
+  const disk = findFirst((one) => describeDiskNeighbour(workload.name, one));
+  const hasAdvice = workload.hasAdvice === true || ofCause?.first_step !== undefined;
+  const explanation = withEvidence(
+    ofCause ?? { summary: '' },
+    disk && (hasAdvice ? `${disk.summary} ${disk.advice}` : { summary: disk.summary, first_step: disk.advice }),
+    findFirst((one) => describeReachedLimits(workload.name, one)),
+    workload.isFailing && diagnoses[0] && describeLargestTraffic(diagnoses[0]),
+  );
+  return explanation.summary === '' ? undefined : explanation;
+}
+
+function explainCause(workload: RunningWorkload, diagnoses: readonly IoDiagnosis[]): WhyExplanation | undefined {
+  const results = diagnoses.flatMap(({ host, problem, throttled_share = 0 }) => {
+    const cause = throttled_share >= MIN_THROTTLED_SHARE ? ('cpu-limit' as const) : parseLabelledCause(problem);
+    return cause ? { cause, host } : [];
+  });
+  const found = results.find(({ cause }) => cause !== 'cpu-limit') ?? results[0];
   if (found === undefined) return undefined;
   const { cause, host } = found;
   // Throttling may be intended, so it does not replace the advice on anything else.
@@ -74,12 +105,6 @@ export async function describeActivity(
     peers.length > 0 && `is waiting for a response from ${peers.join(', ')}`,
   ].filter(Boolean);
   return clauses.length === 0 ? undefined : `Its task on ${host} ${clauses.join(', and ')}.`;
-}
-
-async function diagnose(client: Client, taskId: string, signal: AbortSignal) {
-  const { host, problem, throttled_share = 0 } = (await queryAgent(client, taskId, false, signal)) ?? {};
-  const cause = throttled_share >= MIN_THROTTLED_SHARE ? ('cpu-limit' as const) : parseLabelledCause(problem);
-  return cause && host ? { cause, host } : undefined;
 }
 
 async function queryAgent(client: Client, taskId: string, activity: boolean, signal: AbortSignal) {

@@ -124,6 +124,14 @@ export interface Response {
   cpus?: number | undefined;
   /** the same: the three with the most connections; none on the host's network */
   awaited_peers?: AwaitedPeer[] | undefined;
+  /** CONTAINER_USAGE: unset if nothing is measured, or before the second sample */
+  io?: IoRates | undefined;
+  /** CONTAINER_USAGE with `diagnose`, by the rules of docs/reference/neighbours.md: */
+  reached_limits?: ReachedLimit[] | undefined;
+  disk_neighbour?: DiskNeighbour | undefined;
+  /** of all tasks on the agent that have a network of their own */
+  largest_sender?: TrafficPeak | undefined;
+  largest_receiver?: TrafficPeak | undefined;
 }
 export const Response: MessageType<Response> = messageType('mesoctl.agent.v1.Response', () => [
   { no: 1, name: "type", label: 'required', kind: 'enum', enum: Call_Type },
@@ -139,6 +147,84 @@ export const Response: MessageType<Response> = messageType('mesoctl.agent.v1.Res
   { no: 11, name: "throttled_share", label: 'optional', kind: 'scalar', scalar: 'double' },
   { no: 12, name: "cpus", label: 'optional', kind: 'scalar', scalar: 'double' },
   { no: 13, name: "awaited_peers", label: 'repeated', kind: 'message', message: AwaitedPeer },
+  { no: 14, name: "io", label: 'optional', kind: 'message', message: IoRates },
+  { no: 15, name: "reached_limits", label: 'repeated', kind: 'message', message: ReachedLimit },
+  { no: 16, name: "disk_neighbour", label: 'optional', kind: 'message', message: DiskNeighbour },
+  { no: 17, name: "largest_sender", label: 'optional', kind: 'message', message: TrafficPeak },
+  { no: 18, name: "largest_receiver", label: 'optional', kind: 'message', message: TrafficPeak },
+]);
+
+/** Bytes or operations per second, over the last ten seconds. The tasks of an executor or pod are measured together. */
+export interface IoRates {
+  /** unset on the host's network */
+  net_in?: number | undefined;
+  net_out?: number | undefined;
+  /** each disk rate is that of the busiest disk; unset without the io controller */
+  disk_read?: number | undefined;
+  disk_write?: number | undefined;
+  disk_read_ops?: number | undefined;
+  disk_write_ops?: number | undefined;
+  /** the share of the time in which a process waited for I/O, from io.pressure */
+  disk_wait_share?: number | undefined;
+}
+export const IoRates: MessageType<IoRates> = messageType('mesoctl.agent.v1.IoRates', () => [
+  { no: 1, name: "net_in", label: 'optional', kind: 'scalar', scalar: 'double' },
+  { no: 2, name: "net_out", label: 'optional', kind: 'scalar', scalar: 'double' },
+  { no: 3, name: "disk_read", label: 'optional', kind: 'scalar', scalar: 'double' },
+  { no: 4, name: "disk_write", label: 'optional', kind: 'scalar', scalar: 'double' },
+  { no: 5, name: "disk_read_ops", label: 'optional', kind: 'scalar', scalar: 'double' },
+  { no: 6, name: "disk_write_ops", label: 'optional', kind: 'scalar', scalar: 'double' },
+  { no: 7, name: "disk_wait_share", label: 'optional', kind: 'scalar', scalar: 'double' },
+]);
+
+/** A limit from the task's labels at which the task is running. */
+export interface ReachedLimit {
+  /** net_out, net_in, disk_read, disk_write or disk_iops */
+  name: string;
+  /** bytes or operations per second */
+  limit: number;
+}
+export const ReachedLimit: MessageType<ReachedLimit> = messageType('mesoctl.agent.v1.ReachedLimit', () => [
+  { no: 1, name: "name", label: 'required', kind: 'scalar', scalar: 'string' },
+  { no: 2, name: "limit", label: 'required', kind: 'scalar', scalar: 'double' },
+]);
+
+/** Another task on the agent. It is empty if the caller may not view that task. */
+export interface Neighbour {
+  framework_id?: mesos.FrameworkID | undefined;
+  task_id?: mesos.TaskID | undefined;
+}
+export const Neighbour: MessageType<Neighbour> = messageType('mesoctl.agent.v1.Neighbour', () => [
+  { no: 1, name: "framework_id", label: 'optional', kind: 'message', message: mesos.FrameworkID },
+  { no: 2, name: "task_id", label: 'optional', kind: 'message', message: mesos.TaskID },
+]);
+
+/** The task that dominates a disk for which the container waits unusually long. */
+export interface DiskNeighbour {
+  /** one of the tasks, if an app or job has several on the agent */
+  task: Neighbour;
+  /** the container's wait for each operation, divided by its usual wait */
+  wait_ratio: number;
+  /** of the disk's operations for disk_iops, and otherwise of its bytes */
+  share: number;
+  /** the limit that would restrain the neighbour: disk_iops, disk_read or disk_write */
+  limit_name: string;
+}
+export const DiskNeighbour: MessageType<DiskNeighbour> = messageType('mesoctl.agent.v1.DiskNeighbour', () => [
+  { no: 1, name: "task", label: 'required', kind: 'message', message: Neighbour },
+  { no: 2, name: "wait_ratio", label: 'required', kind: 'scalar', scalar: 'double' },
+  { no: 3, name: "share", label: 'required', kind: 'scalar', scalar: 'double' },
+  { no: 4, name: "limit_name", label: 'required', kind: 'scalar', scalar: 'string' },
+]);
+
+export interface TrafficPeak {
+  task: Neighbour;
+  /** bytes per second over the last minute */
+  rate: number;
+}
+export const TrafficPeak: MessageType<TrafficPeak> = messageType('mesoctl.agent.v1.TrafficPeak', () => [
+  { no: 1, name: "task", label: 'required', kind: 'message', message: Neighbour },
+  { no: 2, name: "rate", label: 'required', kind: 'scalar', scalar: 'double' },
 ]);
 
 /** A server that has not accepted a container's TCP connections, or has not responded to their last data for 2 s. */

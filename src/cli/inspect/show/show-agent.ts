@@ -5,7 +5,7 @@ import { replaceControlChars } from '../../../base/text/sanitize.js';
 import { sh } from '../../../base/text/shell-word.js';
 import { AGENT_QUERY_TIMEOUT_MS, createAgentClient } from '../../../client/agent-endpoint.js';
 import { DEFAULT_AGENT_PORT } from '../../../net/address.js';
-import { fetchWorkingSetMb } from '../../../views/control/task-usage.js';
+import { fetchExtraUsage } from '../../../views/control/task-usage.js';
 import { describeListedProblem, fetchProblems } from '../../../views/explain/listed-problems.js';
 import { agentDetails } from '../../../views/fields/details/agent.js';
 import {
@@ -63,7 +63,7 @@ async function queryAgent(
       .filter(({ framework_id }) => framework_id === undefined)
       .map(async (one) => ({
         ...toStandaloneContainer(one),
-        workingSetMb: await fetchWorkingSetMb(client, one.container_id, deadline),
+        workingSetMb: (await fetchExtraUsage(client, one.container_id, deadline)).workingSetMb,
       })),
   );
   client.close();

@@ -17,6 +17,7 @@ import type { ImageProgress } from '../images/container-images.js';
 import { pruneImages } from '../images/prune-images.js';
 import type { UsagePoint } from '../usage/usage-curve.js';
 import { diagnoseContainer } from './container-diagnosis.js';
+import { describeContainerIo } from './container-io.js';
 import type { AgentHandlerContext } from './handler-context.js';
 import { NOT_RECOVERED_REJECTION } from './operator-api.js';
 
@@ -54,12 +55,14 @@ async function answer(
   if (type === 'CONTAINER_USAGE') {
     const id = container_usage?.container_id ?? { value: '' };
     const view = context.findView();
+    const history = context.findIoHistory?.();
     return (
       (view && authorizeContainerAction(exchange, view, 'view', id)) ?? {
         type,
         usage: findUsage(id.value).map(describePoint),
         working_set_bytes: await context.readWorkingSetBytes?.(id.value),
         ...(container_usage?.diagnose === true && (await diagnoseContainer(context, container_usage))),
+        ...(history && view && container_usage && describeContainerIo(history, view, exchange, container_usage)),
       }
     );
   }

@@ -23,6 +23,7 @@ import type { AgentView, ExecutorView } from '../core/model/view.js';
 import type { ContainerImages } from '../images/container-images.js';
 import type { AgentNetworks } from '../networks/agent-networks.js';
 import type { ContainerSessionManager } from '../sessions/sessions.js';
+import type { IoHistory } from '../usage/io-history.js';
 import type { UsagePoint } from '../usage/usage-curve.js';
 import type { ContainerWaiters } from './containers/waits.js';
 
@@ -50,6 +51,7 @@ export interface AgentHandlerContext {
   readWorkingSetBytes?(containerId: string): Promise<number | undefined>;
   /** Returns the container's usage history, which is empty for an unknown container. */
   findUsage(containerId: string): readonly UsagePoint[];
+  findIoHistory?(): IoHistory | undefined;
   /** Returns a container's fetch progress, or undefined if nothing is being fetched. */
   fetchProgress: Fetcher['progressOf'];
   /** Returns the size of a volume's directory at its last periodic measurement. */

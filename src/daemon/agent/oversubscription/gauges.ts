@@ -2,7 +2,7 @@
  * Reads the kernel's cumulative counters for the host and its containers. The difference of two readings is the usage
  * in between. Unavailable counters are omitted.
  */
-import { existsSync, readFileSync } from 'node:fs';
+import { existsSync, readFileSync, readlinkSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { BYTES_PER_MB } from '../../../base/byte-units.js';
@@ -10,10 +10,13 @@ import { readOrEmptySync } from '../../../base/system/optional-files.js';
 import { parseFlatKeyed } from '../../../runtime/cgroups/flat-keyed.js';
 import { parseMemoryBytes, unreclaimableMemoryBytes, workingSetBytes } from '../../../runtime/cgroups/memory.js';
 import { freeDiskSwapKb } from '../../../runtime/fingerprint/free-swap.js';
+import { parseNetDevStatistics } from '../../../runtime/network/traffic.js';
 import { TICKS_PER_SEC } from '../../../runtime/process/process-tree.js';
+import type { DiskCounters, IoCounters } from '../usage/io-history.js';
 
 const USEC_PER_SEC = 1_000_000;
 const KB_PER_MB = 1024;
+const SECTOR_BYTES = 512;
 const DOCKER_ID = /[0-9a-f]{64}/;
 
 export interface MachineReading {
@@ -131,6 +134,33 @@ export class ResourceUsageReader {
     });
   }
 
+  /** Reads the network and disk counters of a container, including those of its nested containers. */
+  readIo(pid: number, containerId: string): IoCounters {
+    const ofCgroup = this.#readCgroup(pid, containerId, (read, _find, dir) => {
+      const disks = parseIoStat(read('io.stat'));
+      // The file is missing or unreadable if the kernel was booted with psi=0.
+      const pressure = readOrEmptySync(join(dir, 'io.pressure'));
+      return { disks, waitSecs: pressure === '' ? undefined : parsePsiStallSeconds(pressure) };
+    });
+    return { ...ofCgroup, network: this.#readNetwork(String(pid)) };
+  }
+
+  readHostIo(): IoCounters {
+    return { disks: parseDiskStats(readOrEmptySync(join(this.paths.proc, 'diskstats'))) };
+  }
+
+  /** Returns undefined if the process has exited or shares the agent's network, whose traffic is not its own. */
+  #readNetwork(pid: string): IoCounters['network'] {
+    const namespaceOf = (name: string) => readlinkSync(join(this.paths.proc, name, 'ns/net'));
+    try {
+      if (namespaceOf(pid) === namespaceOf('self')) return undefined;
+      const counted = parseNetDevStatistics(readFileSync(join(this.paths.proc, pid, 'net/dev'), 'utf8'));
+      return { inBytes: Number(counted.net_rx_bytes), outBytes: Number(counted.net_tx_bytes) };
+    } catch {
+      return undefined;
+    }
+  }
+
   /** Passes two cgroup file readers to `take`. For a missing file, `find` returns undefined and `read` throws. */
   #readCgroup<Reading>(
     pid: number,
@@ -152,6 +182,28 @@ export class ResourceUsageReader {
       return undefined;
     }
   }
+}
+
+/** Parses io.stat. It omits the counters of a disk that the cgroup has not used. */
+function parseIoStat(text: string): ReadonlyMap<string, DiskCounters> {
+  const lines = text.matchAll(/(\d+:\d+) rbytes=(\d+) wbytes=(\d+) rios=(\d+) wios=(\d+)/g);
+  return new Map(
+    lines.map(([, disk = '', ...counts]) => {
+      const [readBytes = 0, writeBytes = 0, reads = 0, writes = 0] = counts.map(Number);
+      return [disk, { readBytes, writeBytes, reads, writes }];
+    }),
+  );
+}
+
+/** Parses /proc/diskstats, without unused devices. Source: admin-guide/iostats.rst. */
+function parseDiskStats(text: string): ReadonlyMap<string, DiskCounters> {
+  const disks = new Map<string, DiskCounters>();
+  for (const line of text.split('\n')) {
+    const [major, minor, , reads = 0, , read = 0, , writes = 0, , written = 0] = line.trim().split(/ +/).map(Number);
+    const counters = { readBytes: read * SECTOR_BYTES, writeBytes: written * SECTOR_BYTES, reads, writes };
+    if (reads + writes > 0) disks.set(`${major}:${minor}`, counters);
+  }
+  return disks;
 }
 
 /** Returns anonymous plus shared memory, excluding the page cache. */

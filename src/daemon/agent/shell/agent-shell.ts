@@ -42,6 +42,7 @@ import { DriverSessions } from '../drivers/driver-sessions.js';
 import { createOversubscription } from '../oversubscription/create-oversubscription.js';
 import type { ResourceUsageReader } from '../oversubscription/gauges.js';
 import type { Oversubscription } from '../oversubscription/oversubscription.js';
+import { IoMonitor } from '../usage/io-monitor.js';
 import { MemoryGuard } from '../usage/memory-guard.js';
 import { UsageMonitor } from '../usage/usage-monitor.js';
 import { BackupTasks } from './backup-tasks.js';
@@ -109,6 +110,7 @@ export class AgentShell {
   readonly #oversubscription: Oversubscription;
   /** The resource usage history of containers. */
   readonly usage: UsageMonitor;
+  readonly io: IoMonitor;
   readonly #memory: MemoryGuard;
   readonly #usageReports = new UsageReportSchedule();
   readonly #commandChecks: CommandChecks;
@@ -187,6 +189,7 @@ export class AgentShell {
       post: (event) => this.#driver.post(event),
     });
     this.#memory = new MemoryGuard({ ...options, view: core.view });
+    this.io = new IoMonitor({ ...options, view: core.view });
     this.usage = new UsageMonitor({
       clock,
       gauges: options.gauges,
@@ -250,6 +253,7 @@ export class AgentShell {
     this.#oversubscription.start();
     this.usage.start(() => {
       this.#memory.check();
+      this.io.sample();
       const { clock, core } = this.#options;
       if (!core.view.registered) return;
       const usage = this.#usageReports.poll(clock.now().monotonicMs, () => this.usage.takeReport());

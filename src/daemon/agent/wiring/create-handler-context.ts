@@ -37,6 +37,7 @@ export function createHandlerContext(agent: AgentComponents): AgentHandlerContex
       return pid && agent.shell?.usage.readWorkingSetBytes(pid, containerId);
     },
     findUsage: (containerId) => agent.shell?.usage.find(containerId) ?? [],
+    findIoHistory: () => agent.shell?.io.history,
     fetchProgress: (containerId) => agent.fetcher.progressOf(containerId),
     clones: agent.clones,
     findOfferedArchive: (containerId, role) => agent.shell?.backups.findArchive(containerId, role),

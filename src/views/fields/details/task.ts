@@ -13,6 +13,7 @@ import {
   taskSandboxPath,
   taskStatusHistory,
 } from '../entities/task-detail.js';
+import { taskIoSection } from '../entities/task-io.js';
 import { taskDisplayName, taskOwner } from '../entities/task-owner.js';
 import { isTaskFailure } from '../health/health.js';
 import type { TaskRow } from '../rows.js';
@@ -43,7 +44,7 @@ export function taskDetails(row: TaskRow, found?: Omit<TaskFindMatch, 'task'>): 
     status: [taskStateLabel(task.state), ...(task.since === undefined ? [] : when), note && `: ${note}`],
     severity,
     fields: fieldsOf(row, match),
-    sections: [statusSection(match)],
+    sections: [...(match.io ? [taskIoSection(match.io)] : []), statusSection(match)],
   };
 }
 

@@ -1,6 +1,7 @@
 /** Detail fields of one task, derived from the master's FIND response. Pure. */
 
 import { sandboxPath } from '../../../client/agent-client.js';
+import type { IoRates } from '../../../wire/gen/mesoctl-agent.js';
 import type { Response_Match, Task } from '../../../wire/gen/mesoctl-api.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
 import { parseIgnoredFieldLabels } from '../../../wire/ignored-fields.js';
@@ -17,6 +18,8 @@ export type TaskFindMatch = Response_Match & {
   readonly task: Task;
   /** Describes the file that the agent is currently fetching for the task. */
   readonly fetching?: string | undefined;
+  /** The network and disk rates, from the agent. */
+  readonly io?: IoRates | undefined;
 };
 
 /** Builds a task row from a FIND match. `now` is the estimated master time, in Unix seconds. */
@@ -39,6 +42,16 @@ const STATUS_JSON: readonly JsonField<mesos.TaskStatus>[] = [
   jsonField('reason', 'text?', ({ reason }) => reason),
   jsonField('message', 'text?', ({ message }) => message),
   jsonField('healthy', 'flag?', ({ healthy }) => healthy),
+];
+
+const IO_JSON: readonly (readonly [name: string, key: keyof IoRates, description: string])[] = [
+  ['net_in_bytes_per_second', 'net_in', "Null on the host's network. All rates cover the last ten seconds."],
+  ['net_out_bytes_per_second', 'net_out', "Null on the host's network."],
+  ['disk_read_bytes_per_second', 'disk_read', "On the task's busiest disk."],
+  ['disk_write_bytes_per_second', 'disk_write', "On the task's busiest disk."],
+  ['disk_reads_per_second', 'disk_read_ops', "On the task's busiest disk."],
+  ['disk_writes_per_second', 'disk_write_ops', "On the task's busiest disk."],
+  ['disk_wait_share', 'disk_wait_share', 'The share of the time in which the task waited for I/O, from 0 to 1.'],
 ];
 
 /** The JSON fields that a task's detail output has in addition to `TASK_JSON_FIELDS`. */
@@ -73,6 +86,7 @@ export const TASK_DETAIL_JSON_FIELDS: readonly JsonField<TaskFindMatch>[] = [
   ),
   jsonField('gpu_mem_mb', 'number?', ({ task_gpus }) => task_gpus?.mem_mb, "The memory in use on the task's GPUs."),
   jsonListField('statuses', STATUS_JSON, taskStatusHistory, 'Oldest first.'),
+  ...IO_JSON.map(([name, key, text]) => jsonField(name, 'number?', ({ io }: TaskFindMatch) => io?.[key], text)),
 ];
 
 export function taskDetailRecord(match: TaskFindMatch, now: number): object {

@@ -22,7 +22,7 @@ export function taskOwner({
 }
 
 /** Returns `app shop/web` or `job report`, or undefined like `taskOwner`. */
-export function taskOwnerName(row: Pick<TaskRow, 'task'>, keepsId: boolean): string | undefined {
+export function taskOwnerName(row: Parameters<typeof taskOwner>[0], keepsId: boolean): string | undefined {
   const owner = taskOwner(row);
   return owner && `${owner.table === 'apps' ? 'app' : 'job'} ${keepsId ? owner.key : workloadName(owner.key)}`;
 }

@@ -4,6 +4,7 @@ import { workloadName } from '../../../base/text/format.js';
 import { isTerminal } from '../../../wire/task-state.js';
 import { taskUsageSection } from '../../fields/details/resources.js';
 import { taskDetails } from '../../fields/details/task.js';
+import { taskIoSection } from '../../fields/entities/task-io.js';
 import { isServicesTaskId, ownerOrFrameworkName, taskOwner } from '../../fields/entities/task-owner.js';
 import { detailItems, FieldSummary, Headline, sectionItems } from '../components/details.js';
 import { Fill, Stack, useBorder, WIDE_MIN_COLUMNS } from '../components/layout.js';
@@ -71,7 +72,7 @@ export function TaskScreen({ taskKey }: { readonly taskKey: string }) {
     ],
   };
   const details = taskDetails(row, found?.match ?? { framework });
-  const usage = sectionItems([taskUsageSection(row.task, found?.usage)], now);
+  const usage = sectionItems([taskUsageSection(row.task, found?.usage), taskIoSection(found?.usage?.io)], now);
   const statuses = sectionItems(
     details.sections.filter(({ title }) => title === 'Statuses'),
     now,
