@@ -15,6 +15,7 @@ import { addNeighbourCases } from './neighbour-cases.mjs';
 import { addOversubscriptionCases } from './oversubscription-cases.mjs';
 import { addPrivilegesCases } from './privileges-cases.mjs';
 import { addResizeCases } from './resize-cases.mjs';
+import { addTotalLimitCases } from './total-limit-cases.mjs';
 import { addUserNamespaceCases } from './user-namespace-cases.mjs';
 
 const runner = new CaseRunner();
@@ -25,6 +26,7 @@ runner.addTeardown(addUserNamespaceCases(runner));
 runner.addTeardown(addLimitsCases(runner));
 runner.addTeardown(addNeighbourCases(runner));
 runner.addTeardown(addExhaustionCases(runner));
+runner.addTeardown(addTotalLimitCases(runner));
 runner.addTeardown(addDiskCases(runner));
 runner.addTeardown(addResizeCases(runner));
 

@@ -3,6 +3,7 @@ export { systemClock } from '../../src/base/system/clock.js';
 export { createLogger } from '../../src/base/system/logger.js';
 export { ResourceUsageReader } from '../../src/daemon/agent/oversubscription/gauges.js';
 export { IoHistory } from '../../src/daemon/agent/usage/io-history.js';
+export { MemoryGuard } from '../../src/daemon/agent/usage/memory-guard.js';
 export { Cgroup } from '../../src/runtime/cgroups/cgroup.js';
 export { applyTotalMemoryLimit } from '../../src/runtime/cgroups/total-memory-limit.js';
 export { ProjectQuotas } from '../../src/runtime/disk/project-quotas.js';

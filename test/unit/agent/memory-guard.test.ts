@@ -1,7 +1,7 @@
 import { spawn } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { createLogger } from '../../../src/base/system/logger.js';
 import { MemoryGuard } from '../../../src/daemon/agent/usage/memory-guard.js';
@@ -13,19 +13,23 @@ import { CoreHarness } from './core-harness.js';
 
 const mem = (value: number) => [{ name: 'mem', type: 'SCALAR' as const, scalar: { value } }];
 
-function setUp(cgroup = '/nonexistent') {
+function setUp(cgroup = '/nonexistent/task') {
   const agent = new CoreHarness({});
   const { frameworks } = agent.core.view;
   const host = { totalMb: 4000, availableMb: 100 };
   const used = new Map<string, number>();
   const evicted: string[] = [];
+  const time = { monotonicMs: 0, unixMs: 0 };
+  const total = { cgroup: dirname(cgroup), limitMb: 1000, availableMb: 1000, hits: 0, stallPercent: 0 };
   const guard = new MemoryGuard({
     config: { qosController: undefined },
-    clock: { now: () => ({ monotonicMs: 0, unixMs: 0 }) },
+    clock: { now: () => time },
     logger: createLogger({ name: 'test', level: 'error' }),
     view: { frameworks, agentInfo: { hostname: 'a1', resources: mem(1000) } },
     gauges: {
       readHostMemory: () => host,
+      readTotalLimit: () => total,
+      readMemoryStallPercent: () => total.stallPercent,
       readHeldMemory: (_pid, id) => ({ cgroup, memMb: used.get(id) ?? 0 }),
     },
     containerizer: { destroy: async (id) => void evicted.push(id) },
@@ -38,7 +42,15 @@ function setUp(cgroup = '/nonexistent') {
     used.set(id, usedMb);
     return id;
   };
-  return { agent, evicted, guard, host, start, used };
+  /** Checks once a second, while the tasks reach their combined limit `hits` times a second. */
+  const run = (seconds: number, hits = 1) => {
+    for (let second = 0; second < seconds; second++) {
+      time.monotonicMs += 1000;
+      total.hits += hits;
+      guard.check();
+    }
+  };
+  return { agent, evicted, guard, host, run, start, total, used };
 }
 
 test('a shortage evicts backups and then the largest excess, one at a time, and no task within its reservation', () => {
@@ -60,6 +72,57 @@ test('a shortage evicts backups and then the largest excess, one at a time, and 
     agent.terminate(containerId, termination);
   }
   guard.check();
+  expect(evicted).toEqual([]);
+});
+
+const THRASHING = { availableMb: 49, stallPercent: 40 };
+
+test('thrashing at the limit of all tasks evicts the largest excess, and the next one only after a new window', () => {
+  const { agent, evicted, guard, run, start, total } = setUp();
+  start('db', 500, 500);
+  const [small, leak] = [start('small', 101, 100), start('leak', 350, 64)];
+  Object.assign(total, THRASHING);
+  run(10);
+  expect(evicted).toEqual([]);
+  run(1);
+  expect(evicted).toEqual([leak]);
+  const termination = guard.explain({ containerId: leak, waitStatus: 9 });
+  expect(termination).toMatchObject({
+    failureCause: 'host-memory',
+    cause:
+      "the agent's tasks stalled at their combined memory limit of 1000 MB; the container used 350 MB and had reserved 64 MB",
+  });
+  agent.terminate(leak, termination);
+  run(9);
+  expect(evicted).toEqual([leak]);
+  run(60);
+  expect(evicted).toEqual([leak, small]);
+});
+
+test.each([
+  ['the tasks stall less', { stallPercent: 39 }, 1],
+  ['page cache or swap space is left', { availableMb: 50 }, 1],
+  ['the task stalls only at its own limit', {}, 0],
+  ['the task is outside that limit, as in Docker Engine', { cgroup: '/nonexist' }, 1],
+])('nothing is evicted at the limit of all tasks if %s', (_, difference, hits) => {
+  const { evicted, run, start, total } = setUp();
+  start('leak', 350, 64);
+  Object.assign(total, THRASHING, difference);
+  run(60, hits);
+  expect(evicted).toEqual([]);
+});
+
+test('a second with enough memory restarts the window for thrashing', () => {
+  const { evicted, run, start, total } = setUp();
+  start('leak', 350, 64);
+  for (const [seconds, availableMb] of [
+    [9, 49],
+    [1, 50],
+    [9, 49],
+  ] as const) {
+    Object.assign(total, THRASHING, { availableMb });
+    run(seconds);
+  }
   expect(evicted).toEqual([]);
 });
 

@@ -290,6 +290,21 @@ describe('the gauges', () => {
     expect(gauges.readHostMemory()).toEqual({ totalMb: 1000, availableMb });
   });
 
+  test('read the limit of all tasks, with page cache and any swap space as available', () => {
+    const cgroup = join(directory, 'cg/all');
+    const gauges = new ResourceUsageReader({ proc: directory, cgroupMount: join(directory, 'cg'), cgroupsRoot: 'all' });
+    write('cg/all/memory.max', 'max\n');
+    expect([gauges.readTotalLimit(), gauges.readMemoryStallPercent(cgroup)]).toEqual([undefined, 0]);
+    write('meminfo', 'SwapFree: 2048 kB\n');
+    write('cg/all/memory.max', `${100 * 2 ** 20}\n`);
+    write('cg/all/memory.current', `${99 * 2 ** 20}\n`);
+    write('cg/all/memory.stat', `active_file ${4 * 2 ** 20}\n`);
+    write('cg/all/memory.events.local', 'low 0\nmax 12\noom 0\n');
+    write('cg/all/memory.pressure', 'some avg10=72.50 avg60=9.00 avg300=1.00 total=1\nfull avg10=3.00 total=1\n');
+    expect(gauges.readTotalLimit()).toEqual({ cgroup, limitMb: 100, availableMb: 7, hits: 12 });
+    expect(gauges.readMemoryStallPercent(cgroup)).toBe(72.5);
+  });
+
   test('find the cgroup of a container', () => {
     expect(parseContainerCgroup('0::/docker/abc\n', 'c1')).toBe('/docker/abc');
     expect(parseContainerCgroup('1:cpu:/x\n', 'c1')).toBeUndefined();

@@ -47,6 +47,17 @@ export interface UsageReading {
   readonly workingSetBytes?: number | undefined;
 }
 
+/** The state of the memory limit of all tasks. */
+export interface TotalLimitReading {
+  /** The directory of the cgroup that has the limit. */
+  readonly cgroup: string;
+  readonly limitMb: number;
+  /** What tasks can still take, after the kernel has reclaimed their page cache and filled the swap space. */
+  readonly availableMb: number;
+  /** Cumulative number of times that the tasks reached the limit. */
+  readonly hits: number;
+}
+
 export interface ProcAndCgroupPaths {
   readonly proc: string;
   /** The cgroup v2 mount point, if any. */
@@ -73,17 +84,35 @@ export class ResourceUsageReader {
     ]);
     const [, load5Min = 0, load15Min = 0] = loads.split(' ').map(Number);
     const machine = parseMachine(stat, meminfo);
-    const freeMemMb = Math.min(machine.freeMemMb, this.#readTaskHeadroomMb());
+    const freeMemMb = Math.min(machine.freeMemMb, this.#readTaskHeadroom()?.headroomMb ?? Number.POSITIVE_INFINITY);
     return { ...machine, freeMemMb, memWaitSecs: parsePsiStallSeconds(pressure), load5Min, load15Min };
   }
 
   /** Returns what is left of the limit of all tasks, which they can reach while the host still has memory. */
-  #readTaskHeadroomMb(): number {
+  #readTaskHeadroom() {
     const { cgroupMount, cgroupsRoot } = this.paths;
-    const read = (name: string) =>
-      cgroupMount && cgroupsRoot ? readOrEmptySync(join(cgroupMount, cgroupsRoot, name)) : '';
-    const used = unreclaimableMemoryBytes(Number(read('memory.current')), read('memory.stat'));
-    return (parseMemoryBytes(read('memory.max') || 'max') - used) / BYTES_PER_MB;
+    if (!cgroupMount || !cgroupsRoot) return undefined;
+    const cgroup = join(cgroupMount, cgroupsRoot);
+    const read = (name: string) => readOrEmptySync(join(cgroup, name));
+    const limitMb = parseMemoryBytes(read('memory.max') || 'max') / BYTES_PER_MB;
+    if (!Number.isFinite(limitMb)) return undefined;
+    const usedMb = unreclaimableMemoryBytes(Number(read('memory.current')), read('memory.stat')) / BYTES_PER_MB;
+    return { cgroup, limitMb, headroomMb: limitMb - usedMb };
+  }
+
+  /** Returns undefined if the tasks have no combined limit. The limit covers no swap space, not even in zram. */
+  readTotalLimit(): TotalLimitReading | undefined {
+    const found = this.#readTaskHeadroom();
+    if (found === undefined) return undefined;
+    const { cgroup, headroomMb, limitMb } = found;
+    const swapMb = meminfoMb(readOrEmptySync(join(this.paths.proc, 'meminfo')), 'SwapFree');
+    const hits = parseFlatKeyed(readOrEmptySync(join(cgroup, 'memory.events.local'))).get('max') ?? 0;
+    return { cgroup, limitMb, availableMb: headroomMb + swapMb, hits };
+  }
+
+  /** Returns the percentage of about the last 10 s in which a process of the cgroup waited for memory. It is 0 without PSI. */
+  readMemoryStallPercent(cgroup: string): number {
+    return Number(/^some avg10=(\S+)/m.exec(readOrEmptySync(join(cgroup, 'memory.pressure')))?.[1] ?? 0);
   }
 
   /** Reads the host's memory. Free swap on a disk counts as available. */

@@ -1,7 +1,8 @@
 /**
  * Makes containers above their memory reservations die first, whichever containerizer runs them. It raises their OOM
  * scores, because the kernel compares processes and would spare a container with many small ones. It also evicts them
- * when the host runs short, because the limit of all tasks covers neither Docker's containers nor other programs.
+ * when the host runs short, because the limit of all tasks covers neither Docker's containers nor other programs,
+ * and when tasks thrash at that limit, because the kernel kills nothing while it can still reclaim a page of their code.
  */
 import { writeFile } from 'node:fs/promises';
 import { BYTES_PER_MB } from '../../../base/byte-units.js';
@@ -18,10 +19,14 @@ import { isTerminal } from '../../../wire/task-state.js';
 import { sumScalar } from '../../../wire/usage.js';
 import type { AgentConfig } from '../../config/agent-config.js';
 import type { AgentView, ContainerView, ExecutorView, TaskView } from '../core/model/view.js';
-import type { ResourceUsageReader } from '../oversubscription/gauges.js';
+import type { ResourceUsageReader, TotalLimitReading } from '../oversubscription/gauges.js';
 
-/** The kubelet's default threshold for evictions. A small host uses a twentieth of its memory instead. */
+/** The kubelet's default threshold for evictions. A small host or limit uses a twentieth of its memory instead. */
 const MIN_AVAILABLE_MB = 100;
+/** The period over which thrashing is measured. It matches the kernel's shortest average of stall times. */
+const THRASHING_WINDOW_MS = 10_000;
+/** A stall of 100% decays to 37% within one window, so a stall that an eviction has ended causes no second eviction. */
+const THRASHING_STALL_PERCENT = 40;
 /** How long an evicted container may take to exit before the next one is evicted. */
 const EVICTION_TIMEOUT_MS = 10_000;
 /** While the host has enough memory, checks take at most one part in this many of the agent's time. */
@@ -32,7 +37,10 @@ interface MemoryGuardOptions {
   readonly config: Pick<AgentConfig, 'qosController'>;
   readonly clock: Clock;
   readonly logger: Logger;
-  readonly gauges: Pick<ResourceUsageReader, 'readHeldMemory' | 'readHostMemory'>;
+  readonly gauges: Pick<
+    ResourceUsageReader,
+    'readHeldMemory' | 'readHostMemory' | 'readMemoryStallPercent' | 'readTotalLimit'
+  >;
   readonly view: Pick<AgentView, 'agentInfo' | 'frameworks'>;
   readonly containerizer: Pick<Containerizer, 'destroy'>;
 }
@@ -53,6 +61,8 @@ export class MemoryGuard {
   /** The latest measurements, with the highest excess first. */
   #measured: readonly Candidate[] = [];
   #restUntilMs = 0;
+  /** The start of the current window. Undefined while the tasks are clear of their combined limit. */
+  #window: { readonly atMs: number; readonly hits: number } | undefined;
   /** The containers whose scores are being written. A newer score waits, so that the older one cannot replace it. */
   readonly #writing = new Set<string>();
 
@@ -62,12 +72,14 @@ export class MemoryGuard {
   check(): void {
     const { clock, gauges } = this.options;
     const { availableMb, totalMb } = gauges.readHostMemory();
-    const isShort = availableMb < Math.min(MIN_AVAILABLE_MB, totalMb / 20);
+    const isShort = isShortOfMemory(availableMb, totalMb);
     const startMs = clock.now().monotonicMs;
-    if (!isShort && startMs < this.#restUntilMs) return;
+    const exhausted = this.#findExhaustedLimit(startMs);
+    if (!isShort && exhausted === undefined && startMs < this.#restUntilMs) return;
     this.#measured = this.#measureAll().sort((a, b) => b.excessMb - a.excessMb);
     this.#restUntilMs = startMs + Math.min(MAX_REST_MS, REST_FACTOR * (clock.now().monotonicMs - startMs));
-    if (isShort) this.#evictOne(this.#measured.filter((one) => one.isBurstable || one.isExpendable));
+    if (isShort) this.#evictOne(this.#measured, 'the host ran out of memory');
+    else if (exhausted !== undefined) this.#evictIfThrashing(exhausted);
     const before = this.#scores;
     this.#scores = new Map();
     for (const candidate of this.#measured) {
@@ -108,17 +120,37 @@ export class MemoryGuard {
     return cause === undefined ? termination : { ...termination, cause, failureCause: 'host-memory' };
   }
 
-  #evictOne(candidates: readonly Candidate[]): void {
+  /** Returns the limit of all tasks at the end of each window in which they had filled it, and reached it again. */
+  #findExhaustedLimit(atMs: number): TotalLimitReading | undefined {
+    const limit = this.options.gauges.readTotalLimit();
+    const start = this.#window;
+    const isFull = limit !== undefined && isShortOfMemory(limit.availableMb, limit.limitMb);
+    if (isFull && start !== undefined && atMs - start.atMs < THRASHING_WINDOW_MS) return undefined;
+    this.#window = isFull ? { atMs, hits: limit.hits } : undefined;
+    return isFull && start !== undefined && limit.hits > start.hits ? limit : undefined;
+  }
+
+  /** Reads each container's stalls, because busy tasks on other cores dilute the figure of the common cgroup. */
+  #evictIfThrashing({ cgroup, limitMb }: TotalLimitReading): void {
+    const { gauges } = this.options;
+    const limited = this.#measured.filter((one) => one.cgroup.startsWith(`${cgroup}/`));
+    if (limited.some((one) => gauges.readMemoryStallPercent(one.cgroup) >= THRASHING_STALL_PERCENT))
+      this.#evictOne(limited, `the agent's tasks stalled at their combined memory limit of ${Math.floor(limitMb)} MB`);
+  }
+
+  #evictOne(candidates: readonly Candidate[], shortage: string): void {
     const { clock, config, containerizer, logger } = this.options;
     const atMs = clock.now().monotonicMs;
     if ([...this.#evictions.values()].some((eviction) => atMs - eviction.atMs < EVICTION_TIMEOUT_MS)) return;
     const [victim] = candidates
-      .filter((one) => (one.isExpendable || one.excessMb > 0) && !this.#evictions.has(one.containerId))
+      .filter(
+        (one) => (one.isExpendable || (one.isBurstable && one.excessMb > 0)) && !this.#evictions.has(one.containerId),
+      )
       .sort((a, b) => Number(b.isExpendable) - Number(a.isExpendable));
     // That controller preempts revocable tasks itself, with the status that their frameworks expect.
     if (victim === undefined || (config.qosController === 'pressure' && isRevocable(victim.task.info))) return;
     const { containerId, excessMb, reservedMb, task } = victim;
-    const cause = `the host ran out of memory; the container used ${Math.ceil(reservedMb + excessMb)} MB and had reserved ${reservedMb} MB`;
+    const cause = `${shortage}; the container used ${Math.ceil(reservedMb + excessMb)} MB and had reserved ${reservedMb} MB`;
     this.#evictions.set(containerId, { atMs, cause });
     logger.warn({ taskId: task.taskId, reason: cause }, 'evicting a task');
     containerizer.destroy(containerId).catch((error) => {
@@ -154,6 +186,10 @@ export class MemoryGuard {
       isTeam: executor.team !== undefined,
     };
   }
+}
+
+function isShortOfMemory(availableMb: number, totalMb: number): boolean {
+  return availableMb < Math.min(MIN_AVAILABLE_MB, totalMb / 20);
 }
 
 function isBurstable({ limits, resources }: mesos.TaskInfo): boolean {
