@@ -1,7 +1,7 @@
 /**
  * Client for the parts of an agent's v1 operator API that frameworks and the CLI use. See docs/reference/protocol.md#agent-calls.
  */
-import type { Agent, IncomingMessage } from 'node:http';
+import type { Agent, IncomingHttpHeaders, IncomingMessage } from 'node:http';
 import { MesoError } from '../base/error.js';
 import { isRejection } from '../base/rejection.js';
 import { MAX_TIMER_DELAY_MS } from '../base/timer-delay.js';
@@ -10,6 +10,7 @@ import { createConnectionPool } from '../net/dial.js';
 import * as agent from '../wire/gen/agent.js';
 import * as extension from '../wire/gen/mesoctl-agent.js';
 import type * as mesos from '../wire/gen/mesos.js';
+import { KILLED_PROCESSES_HEADER } from '../wire/killed-processes.js';
 import { encodeMessage } from '../wire/message-body.js';
 import type { MessageType } from '../wire/schema.js';
 import { type Access, accessForRole, type NodeAccess } from './access.js';
@@ -53,6 +54,7 @@ interface ApiCallSpec<Call extends object, Response extends object> {
   readonly what: string;
   readonly isRepeatable: boolean;
   readonly responseTimeoutMs?: number | undefined;
+  readonly onHeaders?: (headers: IncomingHttpHeaders) => void;
 }
 
 export class AgentClient {
@@ -84,6 +86,24 @@ export class AgentClient {
     return this.#request({ path: PATH, call: agent.Call, response: agent.Response, what, isRepeatable }, call, signal);
   }
 
+  /**
+   * Sends WAIT_CONTAINER. `killedProcesses` is the number of background processes that were killed when the command of a
+   * session exited. Agents up to 0.4.0 kill them too, but report 0.
+   */
+  async waitForContainer(
+    containerId: mesos.ContainerID,
+    signal?: AbortSignal,
+  ): Promise<agent.Response_WaitContainer & { readonly killedProcesses: number }> {
+    const call: agent.Call = { type: 'WAIT_CONTAINER', wait_container: { container_id: containerId } };
+    const api = { path: PATH, call: agent.Call, response: agent.Response, what: 'WAIT_CONTAINER', isRepeatable: false };
+    let killedProcesses = 0;
+    const onHeaders = (headers: IncomingHttpHeaders) => {
+      killedProcesses = Number(headers[KILLED_PROCESSES_HEADER]) || 0;
+    };
+    const { wait_container } = await this.#request({ ...api, onHeaders }, call, signal);
+    return { ...wait_container, killedProcesses };
+  }
+
   /** Sends an extension API call (docs/reference/extension-api.md#agents). PULL_IMAGE resolves when the pull has finished. */
   callExtension(call: extension.Call, signal?: AbortSignal): Promise<extension.Response> {
     const api = { path: EXTENSION_PATH, call: extension.Call, response: extension.Response };
@@ -111,6 +131,7 @@ export class AgentClient {
         signal,
       });
       if (response.status !== 200 && response.status !== 202) throw await readResponseError(response, what, 'agent');
+      api.onHeaders?.(response.headers);
       const body = await readBody(response, { maxBytes: MAX_RESPONSE_BYTES, timeoutMs: this.#timeoutMs });
       // Only the Mesos API sends empty responses, and all of its response fields are optional.
       if (body.length === 0) return {} as Response;

@@ -188,6 +188,8 @@ export interface ContainerTermination {
   readonly containerId: string;
   /** Raw wait(2) status of the task's process; undefined when it can no longer be known. */
   readonly waitStatus?: number | undefined;
+  /** The number of processes that an exec process left running, which were killed. Undefined if there were none. */
+  readonly killedDescendants?: number | undefined;
   /** Set if an isolator killed the container. */
   readonly limitation?:
     | {

@@ -79,6 +79,26 @@ describe('task exec', () => {
     });
   });
 
+  it('warns of the background processes that are killed when the command exits, and keeps its status', async () => {
+    const sleep = `nohup setsid sleep ${uniqueSeconds()} >/dev/null 2>&1 &`;
+    expect(await run(['web.1', '--', 'sh', '-c', `${sleep} ${sleep} echo oops >&2; exit 4`])).toMatchObject({
+      status: 4,
+      stdout: '',
+      stderr: expect.stringMatching(/^oops\nmesoctl: killed 2 background processes when the command exited.*\n$/),
+    });
+    expect(await run(['web.1', '--', 'sh', '-c', 'true & wait'])).toMatchObject({ status: 0, stderr: '' });
+  });
+
+  it("keeps that warning out of the session's own output", async () => {
+    // With a terminal, all of the session's output arrives on stdout.
+    const script = `trap '' HUP; sleep ${uniqueSeconds()} >/dev/null 2>&1 & echo done`;
+    expect(await run(['-t', 'web.1', '--', 'sh', '-c', script])).toMatchObject({
+      status: 0,
+      stdout: 'done\r\n',
+      stderr: expect.stringMatching(/^mesoctl: killed 1 background process when/),
+    });
+  });
+
   it('kills the command when stdout is closed', async () => {
     const mark = `${Math.floor(Math.random() * 1e9)}`;
     const line = `"${process.execPath}" "${mesoctlPath}" ${args('web.1', '--', 'yes', mark).join(' ')} | head -1`;

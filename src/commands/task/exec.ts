@@ -8,7 +8,8 @@ export default class TaskExec extends BaseCommand {
   static override description = [
     "The command shares the task's namespaces, limits, user, environment and directory, and terminates with the",
     'task. Arguments after -- work as in task launch. Ctrl-C is sent to the command. Ctrl-p Ctrl-q disconnects and',
-    'terminates the command; the task keeps running.',
+    'terminates the command; the task keeps running. When the command exits, its background processes are killed,',
+    'except in Docker Engine.',
   ].join('\n');
   static override examples = [
     'mesoctl task exec -it web -- sh',

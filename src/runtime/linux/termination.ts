@@ -44,6 +44,7 @@ export function statusRecordToTermination(
     finishedAtMs: record.finishedAtMs,
     maxRssKb: record.maxRssKb,
     cpuTimeMs: record.cpuTimeMs,
+    killedDescendants: record.killedDescendants,
   };
 }
 

@@ -53,6 +53,8 @@ export interface ContainerStatusRecord {
   readonly hasHitPidsLimit?: true | undefined;
   /** When that last happened. The supervisors of earlier releases do not record it. */
   readonly hitPidsLimitAtMs?: number | undefined;
+  /** The number of processes that an exec process left running, which were killed. Undefined if there were none. */
+  readonly killedDescendants?: number | undefined;
 }
 
 function parsePairs(text: string): ReadonlyMap<string, string> | undefined {
@@ -135,6 +137,7 @@ export function parseStatusRecord(text: string): ContainerStatusRecord | undefin
     memory: parseMemory(pairs),
     hasHitPidsLimit: pairs.has('refused_fork') || undefined,
     hitPidsLimitAtMs: Number(pairs.get('refused_fork_ms')) || undefined,
+    killedDescendants: Number(pairs.get('killed_descendants')) || undefined,
   };
 }
 

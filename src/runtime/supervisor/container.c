@@ -427,7 +427,7 @@ static void on_signal(struct container *c) {
   reap(c);
 }
 
-/* Init writes at most two reports, so they wait in the pipe until it has exited. */
+/* Init writes at most three reports, so they wait in the pipe until it has exited. */
 static void read_report(struct container *c) {
   struct report report;
   ssize_t got = read(c->reports, &report, sizeof report);
@@ -514,6 +514,7 @@ static void finish(struct container *c) {
   status->launched = true;
   /* Without a report, init and the task were killed. */
   status->wait_status = c->reported ? c->report.wait_status : SIGKILL;
+  status->killed_descendants = c->report.killed_descendants;
   /* If init was killed during a graceful shutdown, its report predates the container's exit. */
   status->finished_ms = c->reported && WIFEXITED(c->init_status) ? c->report.finished_ms : wall_clock_ms();
   /* On a busy machine a short task can exit before we see that it has started. */

@@ -32,9 +32,10 @@ static bool kill_children(void) {
   return has_killed;
 }
 
-void kill_descendants(void) {
-  while (has_child(P_ALL, 0) && kill_children()) {
-    wait(NULL);
-    while (waitpid(-1, NULL, WNOHANG) > 0) continue;
-  }
+unsigned kill_descendants(void) {
+  unsigned killed = 0;
+  while (has_child(P_ALL, 0) && kill_children())
+    for (int status, options = 0; waitpid(-1, &status, options) > 0; options = WNOHANG)
+      if (WIFSIGNALED(status) && WTERMSIG(status) == SIGKILL) killed++;
+  return killed;
 }

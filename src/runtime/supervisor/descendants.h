@@ -13,7 +13,7 @@
 #define KILL_DESCENDANTS_TIMEOUT_MS 5000
 
 bool kills_own_descendants(const struct plan *plan);
-/* Kills and reaps all descendants of the caller, which must be a subreaper. */
-void kill_descendants(void);
+/* Kills and reaps all descendants of the caller, which must be a subreaper. Returns how many had not exited by themselves. */
+unsigned kill_descendants(void);
 
 #endif

@@ -360,11 +360,6 @@ static bool is_from_outside(const struct signalfd_siginfo *info) {
   return at == 0 || at == 1;
 }
 
-static _Noreturn void exit_init(const struct plan *plan) {
-  if (kills_own_descendants(plan)) kill_descendants();
-  _exit(0);
-}
-
 /*
  * Handles pending signals and returns whether there were any. Without a pid namespace, the agent signals each process
  * itself, starting with init.
@@ -374,7 +369,10 @@ static bool handle_signals(struct watch *watch, int signals) {
   bool any = false;
   while (read(signals, &info, sizeof info) == sizeof info) {
     any = true;
-    if (info.ssi_signo == KILL_DESCENDANTS_SIGNAL && kills_own_descendants(watch->plan)) exit_init(watch->plan);
+    if (info.ssi_signo == KILL_DESCENDANTS_SIGNAL && kills_own_descendants(watch->plan)) {
+      kill_descendants();
+      _exit(0);
+    }
     if (info.ssi_signo == SIGCHLD || !is_from_outside(&info)) continue;
     if (watch->plan->process_mode == PROCESS_UNDER_INIT) {
       if (!watch->task_ended) kill(watch->task, (int)info.ssi_signo);
@@ -402,7 +400,11 @@ static _Noreturn void serve_task(const struct plan *plan, pid_t task, int signal
       write_all(report_pipe, &watch.report, sizeof watch.report);
       reported = true;
     }
-    if (done) exit_init(plan);
+    if (done) {
+      if (kills_own_descendants(plan)) watch.report.killed_descendants = kill_descendants();
+      if (watch.report.killed_descendants > 0) write_all(report_pipe, &watch.report, sizeof watch.report);
+      _exit(0);
+    }
     struct pollfd signal = {.fd = signals, .events = POLLIN};
     if (!any) poll(&signal, 1, -1);
   }

@@ -15,11 +15,12 @@ struct failure {
 };
 
 /*
- * The task's exit, sent on the report pipe in one write(2). If the container outlives the task, a second report
+ * The task's exit, sent on the report pipe in one write(2). If the container outlives the task, a later report
  * replaces the first.
  */
 struct report {
   int wait_status;
+  unsigned killed_descendants; /* processes that an exec process left running */
   int64_t finished_ms; /* when init last saw the container finish */
   struct rusage usage;
 };

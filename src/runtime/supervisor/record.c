@@ -96,6 +96,8 @@ int record_write_status(int dir, const struct status_record *record) {
   if (record->refused_fork_ms != 0)
     length += snprintf(text + length, sizeof text - (size_t)length, "refused_fork 1\nrefused_fork_ms %lld\n",
                        (long long)record->refused_fork_ms);
+  if (record->killed_descendants > 0)
+    length += snprintf(text + length, sizeof text - (size_t)length, "killed_descendants %u\n", record->killed_descendants);
   if (memory->shared) length += snprintf(text + length, sizeof text - (size_t)length, "memory_shared 1\n");
   snprintf(text + length, sizeof text - (size_t)length, "end\n");
   return replace_file(dir, "status.tmp", "status", text, true);

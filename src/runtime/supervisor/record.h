@@ -22,6 +22,7 @@ struct status_record {
   int wait_status;    /* raw wait(2) status of the task */
   int64_t started_ms, finished_ms, cpu_us;
   long max_rss_kb;
+  unsigned killed_descendants; /* processes that an exec process left running */
   struct memory_stats memory;
   int64_t refused_fork_ms; /* when pids.max last refused a fork or a thread; 0 if it never did */
 };

@@ -150,16 +150,17 @@ async function exitStatusOf(
   { taskId }: TaskContainer,
   session: Pick<ClusterSession, 'client' | 'console'>,
 ): Promise<number> {
-  const { wait_container } = await agent.call({
-    type: 'WAIT_CONTAINER',
-    wait_container: { container_id: containerId },
-  });
-  const status = wait_container?.exit_status;
+  const { exit_status: status, killedProcesses, reason } = await agent.waitForContainer(containerId);
   if (status === undefined) throw new MesoError('PROTOCOL', 'the agent reported no exit status for the command');
   const signal = status & 0x7f;
-  if (wait_container?.reason === 'REASON_CONTAINER_LIMITATION_MEMORY')
+  if (reason === 'REASON_CONTAINER_LIMITATION_MEMORY')
     session.console.printMessage(`mesoctl: the command was killed because ${taskId} reached its memory limit`);
   if (KILL_SIGNALS.includes(signal)) await reportTaskTermination(taskId, session);
+  // If a signal terminated the command, its children were probably exiting too.
+  if (signal === 0 && killedProcesses > 0)
+    session.console.printMessage(
+      `mesoctl: killed ${killedProcesses} background ${killedProcesses === 1 ? 'process' : 'processes'} when the command exited. To keep a process running, run it in the foreground, or start it from the task's own command.`,
+    );
   return signal === 0 ? status >> 8 : 128 + signal;
 }
 

@@ -2,10 +2,12 @@
 import type { ContainerTermination } from '../../../runtime/containerizer.js';
 import type * as agent from '../../../wire/gen/agent.js';
 
-export type ContainerExit = agent.Response_WaitContainer;
+/** `killedDescendants` is sent in a header, because the Mesos message has no field for it. */
+export type ContainerExit = agent.Response_WaitContainer & Pick<ContainerTermination, 'killedDescendants'>;
 
 export function toContainerExit({
   cause,
+  killedDescendants,
   limitation,
   waitStatus,
 }: Omit<ContainerTermination, 'containerId'>): ContainerExit {
@@ -17,5 +19,6 @@ export function toContainerExit({
       ? {}
       : { limitation: { resources: [...limitation.resources] } }),
     ...(message === undefined ? {} : { message }),
+    ...(killedDescendants === undefined ? {} : { killedDescendants }),
   };
 }

@@ -7,11 +7,11 @@ import { SIGKILL } from '../../../../base/signals.js';
 import type { Exchange } from '../../../../http/exchange.js';
 import type * as agent from '../../../../wire/gen/agent.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
+import { KILLED_PROCESSES_HEADER } from '../../../../wire/killed-processes.js';
 import { negotiateAgentResponse } from '../../../../wire/media-type.js';
 import type { CallApiResult, ReceivedCall } from '../../../http/handle-call.js';
 import { authorizeAttach, authorizeContainerAction, authorizeContainerLaunch } from '../../auth/container-rules.js';
 import { findContainerAuthzObject, findContainerTeam } from '../../auth/objects.js';
-import type { ContainerExit } from '../../containers/container-exit.js';
 import { formatContainerId, rootContainerId } from '../../containers/container-id.js';
 import type { AgentView } from '../../core/model/view.js';
 import type { AgentHandlerContext } from '../handler-context.js';
@@ -153,14 +153,19 @@ async function waitForExit(
   { context, view }: ContainerCallContext,
   exchange: Exchange,
   id: mesos.ContainerID | undefined,
-): Promise<ContainerExit | Rejection> {
+): Promise<agent.Response_WaitContainer | Rejection> {
   const forbidden = id && authorizeContainerAction(exchange, view, 'wait', id, listClientUsers(context, id));
   if (forbidden !== undefined) return forbidden;
   const container = id && findContainer(context, view, id);
   if (container === undefined) return unknownContainer(id);
   const ended = await context.waits.until(exchange, container.ended);
-  if (!isRejection(ended)) container.onExitReported();
-  return ended ?? unknownContainer(id);
+  if (isRejection(ended)) return ended;
+  container.onExitReported();
+  if (ended === undefined) return unknownContainer(id);
+  const { killedDescendants, ...exit } = ended;
+  if (killedDescendants !== undefined)
+    exchange.extraHeaders = { ...exchange.extraHeaders, [KILLED_PROCESSES_HEADER]: String(killedDescendants) };
+  return exit;
 }
 
 async function kill(
