@@ -57,8 +57,7 @@ static int read_dump(int kernel, on_socket callback, void *context) {
     ssize_t got = recv(kernel, reply, sizeof reply, 0);
     if (got < 0 && errno == EINTR) continue;
     if (got < 0) return -1;
-    int left = (int)got;
-    for (const struct nlmsghdr *message = (void *)reply; NLMSG_OK(message, left); message = NLMSG_NEXT(message, left)) {
+    for (const struct nlmsghdr *message = (void *)reply; NLMSG_OK(message, got); message = NLMSG_NEXT(message, got)) {
       if (message->nlmsg_type == NLMSG_DONE) return 0;
       if (message->nlmsg_type == NLMSG_ERROR) {
         errno = -((const struct nlmsgerr *)NLMSG_DATA(message))->error;
