@@ -81,6 +81,17 @@ describe('a failed test', () => {
   });
 });
 
+it('reports both results of a file that two tiers run', async () => {
+  const root = createProject({ 'system/shared': `test('runs', () => expect(process.env.TIER).toBe('system'));` });
+  onTestFinished(() => rmSync(root, { recursive: true }));
+  const projects = ['system', 'other'].map((name) => ({
+    test: { name, include: ['system/*.test.mjs'], env: { TIER: name } },
+  }));
+  writeFileSync(join(root, 'vitest.config.mjs'), `export default ${JSON.stringify({ test: { projects } })};`);
+  writeFileSync(join(root, 'run.mjs'), PROGRAM.replace("{ name: 'system' }", "$&, { name: 'other' }"));
+  expect((await runProject(root)).stdout.split('\n').at(-1)).toBe('1 passed, 1 failed, 0 skipped');
+});
+
 it('runs the cleanup hooks of a running file when it is interrupted', async () => {
   const root = createProject({
     'system/endless': `afterAll(() => writeFileSync('cleaned', ''));

@@ -7,8 +7,13 @@ const MAX_STACK_FRAMES = 3;
 const SETUP_SUFFIX = '(setup or teardown)';
 const MAX_OUTPUT_CHARS = 4000;
 
+/** Identifies a file's results. Two tiers of one run may have the same file, and one result must not replace the other. */
+function keyOf({ tier, path }) {
+  return `${tier} ${path}`;
+}
+
 export class Collector {
-  /** Results of the current run, by path. */
+  /** Results of the current run, by `keyOf`. */
   files = new Map();
   #root;
   #listener;
@@ -36,7 +41,7 @@ export class Collector {
 
   onTestModuleEnd(module) {
     const file = this.#fileResultOf(module);
-    this.files.set(file.path, file);
+    this.files.set(keyOf(file), file);
     // A file that fails to load has no test case that could report the error.
     for (const result of file.tests.filter(({ name }) => name.endsWith(SETUP_SUFFIX)))
       this.#listener.onTest(file.path, result, 0);
@@ -46,16 +51,17 @@ export class Collector {
   onTestRunEnd(modules, unhandledErrors, reason) {
     if (reason === 'interrupted') return;
     for (const module of modules) {
-      const path = this.#pathOf(module.moduleId);
-      if (this.files.has(path)) continue;
       const file = this.#fileResultOf(module);
+      if (this.files.has(keyOf(file))) continue;
       file.tests.push(failure('(worker)', 'The worker exited before the file had finished.'));
-      this.files.set(path, file);
+      this.files.set(keyOf(file), file);
     }
     for (const error of unhandledErrors) {
       const path = error.VITEST_TEST_PATH === undefined ? '(no file)' : this.#pathOf(error.VITEST_TEST_PATH);
-      if (!this.files.has(path)) this.files.set(path, { tier: NO_TIER, path, seconds: 0, cpuSeconds: 0, tests: [] });
-      this.files.get(path).tests.push(failure('(unhandled error)', this.#describe(error)));
+      const known = this.files.values().find((file) => file.path === path);
+      const file = known ?? { tier: NO_TIER, path, seconds: 0, cpuSeconds: 0, tests: [] };
+      this.files.set(keyOf(file), file);
+      file.tests.push(failure('(unhandled error)', this.#describe(error)));
     }
   }
 

@@ -80,13 +80,16 @@ export async function runTiers(
     await vitest.standalone();
     const specifications = await vitest.globTestSpecifications(filters);
     const results = specifications.length === 0 ? new Map() : await run(specifications);
-    for (const [path, first] of results) {
-      const specification = specifications.find(({ moduleId }) => moduleId === join(root, path));
+    for (const [key, first] of results) {
+      const { path, tier } = first;
+      const specification = specifications.find(
+        (one) => one.moduleId === join(root, path) && one.project.name === tier,
+      );
       if (interruption !== undefined || specification === undefined || !shouldRerun(first, flakyTests)) continue;
       console.log(`Rerunning ${path} once.`);
       const rerun = await run([specification]);
-      for (const second of rerun.values())
-        results.set(second.path, second.path === path ? mergeRerun(first, second) : second);
+      for (const [secondKey, second] of rerun)
+        results.set(secondKey, secondKey === key ? mergeRerun(first, second) : second);
     }
     return { files: [...results.values()], interruption };
   } finally {
