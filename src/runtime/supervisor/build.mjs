@@ -5,22 +5,12 @@ import { spawnSync } from 'node:child_process';
 import { existsSync, mkdirSync, readdirSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { dirname, join, relative, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { FLAGS } from './compiler-flags.mjs';
 
 const sourceDir = dirname(fileURLToPath(import.meta.url));
 const outputDir = resolve(process.argv[2] ?? join(sourceDir, '../../../dist/supervisor', process.arch));
 const output = join(outputDir, 'mesoctl-supervisor');
 const systemCalls = join(outputDir, 'system-calls.json');
-const FLAGS = [
-  // C23 by the name that GCC 12 knows. Releases are compiled with Debian 12's GCC, so use only what that supports.
-  '-std=gnu2x',
-  '-O2',
-  '-Wall',
-  '-Wextra',
-  '-Werror',
-  '-Wshadow',
-  '-fstack-protector-strong',
-  '-D_FORTIFY_SOURCE=2',
-];
 
 const PREREQUISITES = `It needs a C compiler, the kernel's headers and a static C library:
   Debian, Ubuntu:      apt-get install gcc libc6-dev linux-libc-dev

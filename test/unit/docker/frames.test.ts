@@ -2,12 +2,7 @@ import { Readable } from 'node:stream';
 import { describe, expect, test } from 'vitest';
 import type { EngineOutputChunk } from '../../../src/runtime/docker/engine/engine.js';
 import { readFrames } from '../../../src/runtime/docker/engine/frames.js';
-
-function frame(stream: number, text: string): Buffer {
-  const header = Buffer.from([stream, 0, 0, 0, 0, 0, 0, 0]);
-  header.writeUInt32BE(Buffer.byteLength(text), 4);
-  return Buffer.concat([header, Buffer.from(text)]);
-}
+import { encodeDockerFrame as frame } from '../../harness/docker-frame.js';
 
 async function read(bytes: Buffer, pieceBytes: number): Promise<string> {
   const pieces = Array.from({ length: Math.ceil(bytes.length / pieceBytes) }, (_, at) =>
