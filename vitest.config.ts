@@ -20,6 +20,7 @@ function projectOf(tier: (typeof TIERS)[number]): TestProjectInlineConfiguration
       name: tier.name,
       ...patternsOf(tier),
       env: { ...tier.env },
+      setupFiles: tier.setupFiles ?? [],
       globalSetup: (tier.conda ?? tier.installers) === undefined ? [] : ['test/harness/install-programs.ts'],
       // Files of one tier share a worker, which then loads each source module only once. `vi.mock` needs a new one.
       isolate: tier.kind === 'mocked' || tier.hasPrivateNetwork === true,

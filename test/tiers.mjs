@@ -1,6 +1,7 @@
 // The table of test tiers. Each tier is a vitest project (vitest.config.ts); the test commands (tools/test.mjs) and
 // CI (tools/ci.mjs) read the same rows.
 import { COSTS } from '../tools/test/costs.mjs';
+import { EXCLUDED_FILES } from './sanitizers/excluded-files.mjs';
 
 /**
  * @typedef {object} Tier
@@ -9,15 +10,17 @@ import { COSTS } from '../tools/test/costs.mjs';
  * @property {string[]} [folders] Folders below test/ that hold the tier's files. Default: the folder of its name.
  * @property {string} [kind] The tier takes only the files named *.KIND.test.ts.
  * @property {string[]} [excludedKinds] The tier leaves out the files of these kinds, which its job runs in another tier.
+ * @property {string[]} [excludedFiles] The tier leaves out these files, which another tier runs.
  * @property {string[]} [files] The tier takes only these files, and takes them away from the tier of their folder.
  * @property {Record<string, string>} [env] Environment variables of the tier's workers.
+ * @property {string[]} [setupFiles] Modules that run before each test file.
  * @property {string[]} [needs] Keys of PREREQUISITES in tools/test/prerequisites.mjs.
  * @property {Record<string, number>} [conda] Major versions of conda-forge packages to cache before the tier starts.
  * @property {string[]} [installers] Modules below test/ whose `install()` caches other programs before the tier starts.
  * @property {string[]} [longNeeds] Additional prerequisites of the long form.
  * @property {boolean} [hasLongForm] `npm run test:long` runs the tier, with `isLong` (test/harness/long.ts) set.
  * @property {boolean} [isSelectedByPath] `npm test -- PATH` runs the tier's matching files together with its own.
- * @property {boolean} [hasPrivateNetwork] Each test file runs in a new network namespace.
+ * @property {boolean} [hasPrivateNetwork] Each test file runs in new network and mount namespaces.
  */
 
 const UNIT_FOLDERS = ['unit', 'golden', 'sim'];
@@ -51,6 +54,13 @@ const GO = ['go', 'golang-github-mesos-mesos-go-dev', 'golang-github-gogo-protob
 const DOCKER = ['root', 'docker.io', 'iproute2', 'iptables', 'busybox-static'];
 const NETWORK_DISKS = ['nbdkit', 'libnbd-bin', 'fuse3', 'xfsprogs'];
 const SERVERS = ['postgresql', 'redis-server', 'nginx', 'default-jdk-headless', 'python3-gunicorn'];
+const CONTAINERS = [
+  ...['root', 'iproute2', 'iptables', 'nftables', 'containernetworking-plugins', 'git-history'],
+  ...['passt', 'slirp4netns', 'ufw'],
+  ...['busybox-static', 'lxc', 'docker-registry', 'e2fsprogs', 'openssl', 'curl', 'procps'],
+  ...['bzip2', 'xz-utils', 'zstd'],
+];
+const SANITIZERS = ['clang-22', 'libclang-rt-22-dev', 'llvm-22'];
 const GUEST = ['qemu-system-x86', 'busybox-static', 'cpio', 'kmod', 'xz-utils'];
 
 /** The tiers of `npm run test:system`. @type {Tier[]} */
@@ -113,13 +123,18 @@ export const SYSTEM_TIERS = [
   {
     name: 'containers',
     summary: 'namespaces, images, networks, volumes and LXC',
-    needs: [
-      ...['root', 'iproute2', 'iptables', 'nftables', 'containernetworking-plugins', 'git-history'],
-      ...['passt', 'slirp4netns', 'ufw'],
-      ...['busybox-static', 'lxc', 'docker-registry', 'e2fsprogs', 'openssl', 'curl', 'procps'],
-      ...['bzip2', 'xz-utils', 'zstd'],
-    ],
+    needs: CONTAINERS,
     hasLongForm: true,
+  },
+  {
+    name: 'sanitizers',
+    summary: 'the container tests, on a supervisor with AddressSanitizer and UndefinedBehaviorSanitizer',
+    folders: ['sanitizers', 'containers'],
+    excludedFiles: EXCLUDED_FILES,
+    needs: [...CONTAINERS, ...SANITIZERS],
+    installers: ['sanitizers/sanitized-supervisor.ts'],
+    setupFiles: ['test/sanitizers/setup.ts'],
+    hasPrivateNetwork: true,
   },
   {
     name: 'docker',
@@ -278,7 +293,7 @@ export const SYSTEM_TIERS = [
   {
     name: 'fuzz',
     summary: 'coverage-guided fuzzing of the code that reads untrusted bytes',
-    needs: ['micromamba'],
+    needs: ['micromamba', ...SANITIZERS],
     installers: ['fuzz/install-jazzer.ts'],
     hasLongForm: true,
   },
@@ -412,7 +427,7 @@ export const JOBS = {
   compatibility: [
     ...['guest', 'upgrade', 'scripts', 'frameworks', 'clients', 'release', 'node', 'interop', 'drivers', 'languages'],
     ...['engines', 'guides', 'journey', 'images', 'backups', 'docker', 'api', 'year', 'properties', 'simulation'],
-    ...['replicas', 'storage', 'fuzz'],
+    ...['replicas', 'storage', 'fuzz', 'sanitizers'],
   ],
 };
 
@@ -437,6 +452,10 @@ export function patternsOf(tier) {
   const taken = TIERS.flatMap(({ files = [] }) => files).filter((path) => folders.some((one) => path.startsWith(one)));
   return {
     include: folders.map((folder) => `${folder}**/*.test.{ts,tsx}`),
-    exclude: [...[...EXCLUSIVE_KINDS, ...(tier.excludedKinds ?? [])].map((kind) => `**/*.${kind}.test.ts`), ...taken],
+    exclude: [
+      ...[...EXCLUSIVE_KINDS, ...(tier.excludedKinds ?? [])].map((kind) => `**/*.${kind}.test.ts`),
+      ...taken,
+      ...(tier.excludedFiles ?? []),
+    ],
   };
 }

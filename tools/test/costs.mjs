@@ -12,8 +12,8 @@ export const COSTS = JSON.parse(readFileSync(TABLE, 'utf8'));
 /** Returns `costs` with the figures of the files that passed in `results`, and without trivial or deleted files. */
 export function mergeCosts(costs, results) {
   const measured = results
-    // This tier repeats the files of other tiers with a larger budget.
-    .filter(({ tier }) => tier !== 'properties')
+    // These tiers repeat the files of other tiers, with a larger budget or a slower supervisor.
+    .filter(({ tier }) => tier !== 'properties' && tier !== 'sanitizers')
     .filter(({ tests }) => tests.every(({ state }) => state === 'passed' || state === 'skipped'))
     .map(({ path, seconds, cpuSeconds }) => [path, [Math.round(seconds), Number(cpuSeconds.toFixed(1))]]);
   const rows = Object.entries({ ...costs, ...Object.fromEntries(measured) })

@@ -473,7 +473,8 @@ describe.each(VARIANTS)('containerizer, $name', ({ isolation, cgroupMount }) => 
     expect(readFileSync(`/proc/${launcherPid}/status`, 'utf8')).toMatch(/VmRSS:\s+\d{1,4} kB/);
   });
 
-  it("keeps the supervisor's RSS below 1,200 kB", async () => {
+  it("keeps the supervisor's RSS below 1,200 kB", async ({ skip }) => {
+    skip(process.env.MESOCTL_TEST_STATIC_SUPERVISOR !== undefined, 'the sanitizers use several megabytes themselves');
     const launched = await agent.shell('echo ready; sleep 100', {
       environment: { PATH: '/usr/bin:/bin', BIG: 'x'.repeat(100_000) },
     });

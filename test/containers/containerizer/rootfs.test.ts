@@ -189,8 +189,8 @@ describe.each(VARIANTS)('a container with its own root file system and $name', (
 
   it('gains no privileges from setuid programs or device nodes in the image', async () => {
     const root = layerOf((layer) => {
-      // A setuid program that attempts a privileged operation.
-      copyFileSync(getSupervisorPath(), join(layer, 'nodes'));
+      // A setuid program that attempts a privileged operation. The image has no libraries for a sanitized supervisor.
+      copyFileSync(process.env.MESOCTL_TEST_STATIC_SUPERVISOR ?? getSupervisorPath(), join(layer, 'nodes'));
       chmodSync(join(layer, 'nodes'), 0o4755);
       execFileSync('mknod', ['-m', '666', join(layer, 'zero'), 'c', '1', '5']);
     });

@@ -37,6 +37,12 @@ describe('the table of tiers', () => {
     expect(landing).toContain(`test/upgrade/rolling-${RELEASES.at(-1)?.commit}.test.ts`);
   });
 
+  it('excludes only files that exist, and that another tier runs', () => {
+    expect(TIERS.flatMap(({ excludedFiles = [] }) => excludedFiles).filter((path) => !landing.includes(path))).toEqual(
+      [],
+    );
+  });
+
   it('names only known prerequisites', () => {
     expect(() =>
       findMissingPackages(TIERS.flatMap(({ needs = [], longNeeds = [] }) => [...needs, ...longNeeds])),
@@ -68,6 +74,7 @@ describe('the table of costs', () => {
     ['ignores a run that failed', { tests: [{ state: 'failed' }] }, { [path]: [5, 1] }],
     ['ignores a file that ran twice', { tests: [{ state: 'flaky' }] }, { [path]: [5, 1] }],
     ['ignores a run with a larger budget', { tier: 'properties' }, { [path]: [5, 1] }],
+    ['ignores a run with sanitizers', { tier: 'sanitizers' }, { [path]: [5, 1] }],
     ['drops a file that has become trivial', { seconds: 0.2 }, {}],
     ['omits a deleted file', { path: 'test/deleted.test.ts' }, { [path]: [5, 1] }],
   ])('%s', (_title, changed, expected) => {
