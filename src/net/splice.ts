@@ -11,9 +11,9 @@ const HALF_CLOSED_IDLE_MS = 600_000;
 
 /**
  * Pipes two connections to each other. Each direction ends on its own, so a client can finish sending and still
- * receive. A failure closes both sides.
+ * receive. A failure closes both sides. `clientStream` is the protocol layer on top of `client`, if it has one.
  */
-export function spliceConnections(client: Socket, server: Duplex): void {
+export function spliceConnections(client: Socket, server: Duplex, clientStream: Duplex = client): void {
   client.setKeepAlive(true, KEEPALIVE_MS).setTimeout(0);
   const relay = (from: Duplex, to: Duplex) => {
     const onClose = () => void ((from.readableEnded && from.writableFinished) || to.destroy());
@@ -23,6 +23,6 @@ export function spliceConnections(client: Socket, server: Duplex): void {
     if (from.destroyed) to.destroy();
     else from.pipe(to);
   };
-  relay(client, server);
-  relay(server, client);
+  relay(clientStream, server);
+  relay(server, clientStream);
 }

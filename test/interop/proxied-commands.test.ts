@@ -6,7 +6,9 @@ import { execFileSync, spawn } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { readFileSync, writeFileSync } from 'node:fs';
+import { connect } from 'node:net';
 import { join } from 'node:path';
+import { buffer } from 'node:stream/consumers';
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
 import { savedFiles } from '../contract/images/saved-image.js';
 import { commandEnvironment, mesoctl } from '../e2e/cli-process.js';
@@ -19,6 +21,10 @@ import { TEST_TIMEOUT_MS } from './run-client.js';
 vi.setConfig({ testTimeout: TEST_TIMEOUT_MS, hookTimeout: TEST_TIMEOUT_MS });
 
 const SERVER = `require('http').createServer((q, r) => { console.log('got', q.url); r.end('hello'); }).listen(process.env.PORT0)`;
+
+/** Responds only after the client has half-closed, with all that it has received. */
+const ECHO_AT_END = `require('net').createServer({ allowHalfOpen: true }, (s) => { const all = [];
+  s.on('error', () => {}).on('data', (d) => all.push(d)).on('end', () => s.end(Buffer.concat(all))); }).listen(process.env.PORT0)`;
 
 let cluster: ServicesCluster;
 let env: Record<string, string>;
@@ -90,6 +96,17 @@ test('forward carries a request, which logs --follow shows at once', async () =>
   const [, port] = await converse(['app', 'forward', 'web', '0:http']).shows(/127\.0\.0\.1:(\d+)/);
   expect(await (await fetch(`http://127.0.0.1:${port}/forwarded`)).text()).toBe('hello');
   await logs.shows(/got \/forwarded/);
+});
+
+test('forward carries the response to a client that has half-closed', async () => {
+  const app = { kind: 'app', name: 'echo', args: [process.execPath, '-e', ECHO_AT_END], network: 'host', mem: '128M' };
+  writeFileSync(path('echo.json'), JSON.stringify({ ...app, ports: { echo: 0 }, health: { tcp: true } }));
+  await must('app', 'deploy', path('echo.json'));
+  const [, port] = await converse(['app', 'forward', 'echo', '0:echo']).shows(/127\.0\.0\.1:(\d+)/);
+  for (const request of [randomBytes(5), randomBytes(8e6)]) {
+    const response = await buffer(connect(Number(port), '127.0.0.1').end(request));
+    expect([response.length, response.equals(request)]).toEqual([request.length, true]);
+  }
 });
 
 test('events shows a task at once', async () => {

@@ -1,13 +1,15 @@
 /** Implements `task forward` and `app forward`: local ports whose connections reach a task through its agent. */
 import { once, setMaxListeners } from 'node:events';
 import type { Socket } from 'node:net';
+import type { Duplex } from 'node:stream';
 import { getErrorMessage, MesoError } from '../../../base/error.js';
 import { accessForRole } from '../../../client/access.js';
 import { type HttpResponse, readBody, sendRequest } from '../../../client/http-request.js';
 import { connectionFailureToError, readResponseError } from '../../../client/response-error.js';
+import { FramedConnection } from '../../../net/framed-connection.js';
 import { spliceConnections } from '../../../net/splice.js';
 import { replaceControlChars } from '../../../views/text/width.js';
-import { FORWARD_PATH, FORWARD_PROTOCOL } from '../../../wire/tunnel-protocol.js';
+import { FORWARD_PATH, FORWARD_PROTOCOL, FRAMED_PORT_PARAMETER } from '../../../wire/tunnel-protocol.js';
 import { type LocalListener, startLocalListener } from '../../access/proxy/local-listener.js';
 import { InterruptSignalListener } from '../../shared/input/interrupts.js';
 import type { ClusterSession } from '../../shared/sessions/session.js';
@@ -46,11 +48,11 @@ export async function forwardPorts(
   setMaxListeners(0, finished);
   const report = (detail: string) =>
     finished.aborted || console.printMessage(`mesoctl: ${replaceControlChars(detail)}`);
+  const connect = createPortConnector(finished);
   const serve = async (socket: Socket, remote: string) => {
     socket.allowHalfOpen = true;
     try {
-      const { body } = await requestPort(await findTask(), remote, finished);
-      spliceConnections(socket, body.socket);
+      spliceConnections(socket, await connect(await findTask(), remote));
     } catch (error) {
       report(getErrorMessage(error));
       socket.destroy();
@@ -73,6 +75,23 @@ export async function forwardPorts(
   return 128 + (interrupts.first?.signal ?? 0);
 }
 
+/** Returns a function that connects to a task's port. It uses frames, unless the task's agent is too old for them. */
+export function createPortConnector(signal: AbortSignal): (task: TaskContainer, port: string) => Promise<Duplex> {
+  // The agent audits each rejected request, so the rejection is remembered.
+  let unframedContainerId: string | undefined;
+  return async (task, port) => {
+    if (task.containerId.value !== unframedContainerId)
+      try {
+        return new FramedConnection((await requestPort(task, port, signal, FRAMED_PORT_PARAMETER)).body.socket);
+      } catch (error) {
+        if (!(error instanceof MesoError && error.code === 'BAD_INPUT')) throw error;
+      }
+    const { body } = await requestPort(task, port, signal);
+    unframedContainerId = task.containerId.value;
+    return body.socket;
+  };
+}
+
 /** Asks the agent for the port's number, so that a missing permission or an unknown name fails before listening. */
 async function resolvePort(task: TaskContainer, port: string): Promise<number> {
   const body = await readBody(await requestPort(task, port), { maxBytes: 1024, timeoutMs: RESPONSE_TIMEOUT_MS });
@@ -80,12 +99,17 @@ async function resolvePort(task: TaskContainer, port: string): Promise<number> {
 }
 
 /** Connects to the port if `connectSignal` is given, and otherwise only resolves it. */
-async function requestPort(task: TaskContainer, port: string, connectSignal?: AbortSignal): Promise<HttpResponse> {
+async function requestPort(
+  task: TaskContainer,
+  port: string,
+  connectSignal?: AbortSignal,
+  parameter = 'port',
+): Promise<HttpResponse> {
   const what = `forwarding to port ${port} of ${task.taskId}`;
   const response = await sendRequest({
     address: task.address,
     access: accessForRole('agent', task.address.access),
-    path: `${FORWARD_PATH}?${new URLSearchParams({ container_id: task.containerId.value, port })}`,
+    path: `${FORWARD_PATH}?${new URLSearchParams({ container_id: task.containerId.value, [parameter]: port })}`,
     headers: connectSignal === undefined ? {} : { Connection: 'Upgrade', Upgrade: FORWARD_PROTOCOL },
     connectTimeoutMs: CONNECT_TIMEOUT_MS,
     responseTimeoutMs: RESPONSE_TIMEOUT_MS,

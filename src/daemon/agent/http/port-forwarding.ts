@@ -11,6 +11,7 @@ import { authorizedPerObject, type RouteAccess } from '../../../http/auth/access
 import type { Exchange } from '../../../http/exchange.js';
 import type { Router } from '../../../http/router.js';
 import { acceptUpgrade, endWith, type UpgradeHandler, type UpgradeRoute } from '../../../http/server.js';
+import { FramedConnection } from '../../../net/framed-connection.js';
 import { unmapIpv4 } from '../../../net/ip.js';
 import { spliceConnections } from '../../../net/splice.js';
 import { containsRanges } from '../../../offers/resources/resource-value.js';
@@ -18,7 +19,7 @@ import { Resources } from '../../../offers/resources/resources.js';
 import { MAX_FORWARDED_CONNECTIONS } from '../../../runtime/network/port-connection.js';
 import { requestedNonHostNetworks } from '../../../runtime/validation/own-networks.js';
 import type { Approver } from '../../../security/rules/approver.js';
-import { FORWARD_PATH, FORWARD_PROTOCOL } from '../../../wire/tunnel-protocol.js';
+import { FORWARD_PATH, FORWARD_PROTOCOL, FRAMED_PORT_PARAMETER } from '../../../wire/tunnel-protocol.js';
 import { authorizeContainerLaunch } from '../auth/container-rules.js';
 import { toMesosContainerId } from '../core/model/container-run.js';
 import type { AgentView, ExecutorView, TaskView } from '../core/model/view.js';
@@ -79,7 +80,7 @@ export function createForwardUpgradeRoute(
         finished(connection, () => open.count--);
         audit(101);
         acceptUpgrade(socket, FORWARD_PROTOCOL, head);
-        spliceConnections(socket, connection);
+        spliceConnections(socket, connection, query.has(FRAMED_PORT_PARAMETER) ? new FramedConnection(socket) : socket);
       },
       (error: NodeJS.ErrnoException) => {
         open.count--;
@@ -98,7 +99,7 @@ function findTaskPort(
   query: URLSearchParams,
 ): TaskPort | Rejection {
   if (view === undefined) return NOT_RECOVERED_REJECTION;
-  const [containerId, reference] = [query.get('container_id'), query.get('port')];
+  const [containerId, reference] = [query.get('container_id'), query.get(FRAMED_PORT_PARAMETER) ?? query.get('port')];
   if (!containerId || !reference) return reject('invalid', "Expecting 'container_id' and 'port' in the query");
   const task = [...view.frameworks.values()]
     .flatMap(({ tasks }) => [...tasks.values()])
