@@ -92,7 +92,7 @@ export function declareDebTests(scratch: string, releases: Releases): void {
     await run(`bash -c ': </dev/tcp/127.0.0.1/5050 && : </dev/tcp/127.0.0.1/5051'`);
     assert.equal(await run('stat -c %U /proc/$(systemctl show -P MainPID mesoctl-master)'), 'mesoctl');
     const exposure = /: (\d\.\d)/.exec(
-      await run('systemd-analyze security --offline=true /lib/systemd/system/mesoctl-master.service | tail -n 1'),
+      await run('systemd-analyze security --offline=true /usr/lib/systemd/system/mesoctl-master.service | tail -n 1'),
     )?.[1];
     assert.ok(Number(exposure) < 2.5, `exposure ${exposure}`);
     return `exposure ${exposure} of 10`;

@@ -61,8 +61,9 @@ export class Machines<Name extends string> {
     names: readonly Name[],
     releaseOf: (name: Name) => Release,
     packages: readonly string[] = [],
+    suite?: string,
   ): Promise<void> {
-    const debian = await bareDebian(['libatomic1', ...packages]);
+    const debian = await bareDebian(['libatomic1', ...packages], suite);
     const network = Network.create(`mesoctl-${process.pid}-${this.title}`);
     this.#network = network;
     for (const name of names) network.add(name);

@@ -16,6 +16,7 @@ import { projectRoot, sweep } from '../harness/process.mjs';
 import { declareDebTests } from './deb-cases.js';
 import { declareDebian13Tests } from './debian-13-cases.js';
 import { git, Release, releaseCheckout, releaseClone, releaseFirst } from './make.js';
+import { declareMovedUnitTests } from './moved-unit-cases.js';
 import { declareNpmTests } from './npm-cases.js';
 import { declarePowerOffTests } from './power-off-cases.js';
 import { checkRunsProject } from './run-project.js';
@@ -135,13 +136,18 @@ test('the Debian package contains the program, units, settings, manual pages and
   await execa('md5sum', ['--check', '--quiet', 'DEBIAN/md5sums'], { cwd: tree });
   for (const script of ['postinst', 'prerm', 'postrm']) await execa('sh', ['-n', join(tree, 'DEBIAN', script)]);
   const read = (path: string) => readFileSync(join(tree, path), 'utf8');
+  // Debian Policy 10.1 forbids /bin, /lib and /sbin, which are links into /usr.
+  assert.deepEqual(readdirSync(tree).sort(), ['DEBIAN', 'etc', 'usr']);
   assert.equal(
     read('DEBIAN/conffiles'),
     '/etc/default/mesoctl-agent\n/etc/default/mesoctl-ingress\n/etc/default/mesoctl-master\n',
   );
-  assert.match(read('lib/systemd/system/mesoctl-agent.service'), /^KillMode=process$/m);
-  assert.match(read('lib/systemd/system/mesoctl-agent.service'), /^After=remote-fs.target nss-user-lookup.target$/m);
-  assert.match(read('lib/systemd/system/mesoctl-agent-shutdown.service'), /^After=wg-quick@wg0.service$/m);
+  assert.match(read('usr/lib/systemd/system/mesoctl-agent.service'), /^KillMode=process$/m);
+  assert.match(
+    read('usr/lib/systemd/system/mesoctl-agent.service'),
+    /^After=remote-fs.target nss-user-lookup.target$/m,
+  );
+  assert.match(read('usr/lib/systemd/system/mesoctl-agent-shutdown.service'), /^After=wg-quick@wg0.service$/m);
   assert.match(read('usr/share/zsh/vendor-completions/_mesoctl'), /^#compdef mesoctl/);
   await execa('gzip', ['--test', join(tree, 'usr/share/man/man8/mesoctl-agent-join.8.gz')]);
   const { stdout } = await execa(join(tree, 'usr/bin/mesoctl'), ['--version']);
@@ -150,6 +156,10 @@ test('the Debian package contains the program, units, settings, manual pages and
 });
 
 describe('the systemd units on two machines', () => declareUnitTests(scratch, release));
+
+describe.each(['bookworm', 'trixie'])('the units of 0.4.0, which were in /lib, on %s', (suite) =>
+  declareMovedUnitTests(scratch, suite, release),
+);
 
 describe('a machine that powers off', () => {
   // The long form upgrades from 0.2.0+142d5a1, which has no shutdown unit. The short form reinstalls this release.

@@ -11,11 +11,11 @@ import { copy, listFiles, normalizeTree, root, run, write } from './shell.mjs';
 const DOC = 'usr/share/doc/mesoctl';
 /** Where each file of packaging/ goes. */
 const PLACES = {
-  'systemd/mesoctl-agent.service': 'lib/systemd/system/mesoctl-agent.service',
-  'systemd/mesoctl-agent-shutdown.service': 'lib/systemd/system/mesoctl-agent-shutdown.service',
-  'systemd/mesoctl-ingress.service': 'lib/systemd/system/mesoctl-ingress.service',
-  'systemd/mesoctl-master.service': 'lib/systemd/system/mesoctl-master.service',
-  'systemd/system-slice.conf': 'lib/systemd/system/system.slice.d/10-mesoctl.conf',
+  'systemd/mesoctl-agent.service': 'usr/lib/systemd/system/mesoctl-agent.service',
+  'systemd/mesoctl-agent-shutdown.service': 'usr/lib/systemd/system/mesoctl-agent-shutdown.service',
+  'systemd/mesoctl-ingress.service': 'usr/lib/systemd/system/mesoctl-ingress.service',
+  'systemd/mesoctl-master.service': 'usr/lib/systemd/system/mesoctl-master.service',
+  'systemd/system-slice.conf': 'usr/lib/systemd/system/system.slice.d/10-mesoctl.conf',
   'systemd/sysusers.conf': 'usr/lib/sysusers.d/mesoctl.conf',
   default: 'etc/default',
   'debian/copyright': `${DOC}/copyright`,
