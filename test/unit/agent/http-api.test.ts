@@ -21,7 +21,7 @@ const framework = (id: string) => {
   return {
     info: { name: id, user: 'root' },
     completedExecutors: [],
-    completedTasks: [],
+    completedTasks: [{ container: { id: `${id}-child`, parentId: `${id}-t1` } }],
     tasks: new Map(tasks.map((one) => [one.taskId, one])),
     executors: new Map(tasks.map((one) => [one.taskId, { ...one, tasks: new Map([[one.taskId, one]]) }])),
   };
@@ -31,7 +31,7 @@ const site = {
   findView: () => view,
   usage: () => Promise.resolve(undefined),
   status: () => Promise.resolve(undefined),
-  findUsage: (id: string) => (id === 'f-t1' ? [{ at: 8, cpus: undefined, memBytes: 64 }] : []),
+  findUsage: (id: string) => (['f-t1', 'f-child'].includes(id) ? [{ at: 8, cpus: undefined, memBytes: 64 }] : []),
 } as unknown as AgentHandlerContext;
 
 const router = new Router([AGENT_PROCESS_NAME]);
@@ -53,6 +53,11 @@ it('CONTAINER_USAGE returns the samples for a container ID', async () => {
   const of = (value: string) => ({ type: 'CONTAINER_USAGE', container_usage: { container_id: { value } } });
   expect(await ask(of('f-t1'))).toEqual({ type: 'CONTAINER_USAGE', usage: [{ time: 8, mem_bytes: 64 }] });
   expect(await ask(of('gone'))).toEqual({ type: 'CONTAINER_USAGE' });
+  const below = (parent: object) =>
+    ask({ type: 'CONTAINER_USAGE', container_usage: { container_id: { value: 'f-child', parent } } });
+  expect(await below({ value: 'f-t1' })).toHaveProperty('usage');
+  expect(await below({ value: 'g-t1' })).toEqual({ type: 'CONTAINER_USAGE' });
+  expect(await below({ value: 'f-t1', parent: { value: 'g-t1' } })).toEqual({ type: 'CONTAINER_USAGE' });
   expect(await ask({ type: 'CONTAINER_USAGE' })).toBe(400);
   expect(await ask({ type: 'UNKNOWN' })).toBe(501);
 });

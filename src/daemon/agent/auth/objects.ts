@@ -102,6 +102,13 @@ function findGroupTask(framework: FrameworkView, id: mesos.ContainerID): TaskVie
   return [...tasks.values(), ...completedTasks].find(isHost);
 }
 
+/** Whether `id` names the container of a task in a group, together with its true parent. */
+export function isGroupTaskContainer(view: AgentView, id: mesos.ContainerID): boolean {
+  return (
+    id.parent?.parent === undefined && [...allFrameworks(view)].some((one) => findGroupTask(one, id) !== undefined)
+  );
+}
+
 /** The ids in a path below the agent's sandbox root. `containerId` is undefined for paths above a run directory. */
 export interface SandboxPathIds {
   readonly frameworkId: string;

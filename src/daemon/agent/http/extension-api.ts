@@ -13,6 +13,7 @@ import { validateAgentExtensionCall } from '../../../wire/validation/agent-exten
 import type { CallApiDefinition } from '../../http/handle-call.js';
 import { EXTENSION_CALL_PERMISSIONS } from '../auth/call-permissions.js';
 import { authorizeContainerAction } from '../auth/container-rules.js';
+import { isGroupTaskContainer } from '../auth/objects.js';
 import type { ImageProgress } from '../images/container-images.js';
 import { pruneImages } from '../images/prune-images.js';
 import type { UsagePoint } from '../usage/usage-curve.js';
@@ -55,16 +56,18 @@ async function answer(
   if (type === 'CONTAINER_USAGE') {
     const id = container_usage?.container_id ?? { value: '' };
     const view = context.findView();
+    const forbidden = view && authorizeContainerAction(exchange, view, 'view', id);
+    if (forbidden !== undefined) return forbidden;
+    // The parent decides the permission, but the figures are looked up by the container's own id.
+    if (id.parent !== undefined && !(view && isGroupTaskContainer(view, id))) return { type };
     const history = context.findIoHistory?.();
-    return (
-      (view && authorizeContainerAction(exchange, view, 'view', id)) ?? {
-        type,
-        usage: findUsage(id.value).map(describePoint),
-        working_set_bytes: await context.readWorkingSetBytes?.(id.value),
-        ...(container_usage?.diagnose === true && (await diagnoseContainer(context, container_usage))),
-        ...(history && view && container_usage && describeContainerIo(history, view, exchange, container_usage)),
-      }
-    );
+    return {
+      type,
+      usage: findUsage(id.value).map(describePoint),
+      working_set_bytes: await context.readWorkingSetBytes?.(id.value),
+      ...(container_usage?.diagnose === true && (await diagnoseContainer(context, container_usage))),
+      ...(history && view && container_usage && describeContainerIo(history, view, exchange, container_usage)),
+    };
   }
   if (type === 'PRUNE_IMAGES') {
     const pruned = await pruneImages(images, prune_images?.excluded_names ?? []);
