@@ -13,8 +13,13 @@ export interface ListeningProcess {
 
 const TCP_LISTEN = '0A';
 
+/** Returns the inodes of the sockets that listen on `port`, on any address. */
+export function findListeningSockets(port: number): ReadonlySet<string> {
+  return new Set(['/proc/net/tcp', '/proc/net/tcp6'].flatMap((table) => listeningInodes(table, port)));
+}
+
 export function findListeningProcess(port: number): ListeningProcess | undefined {
-  const inodes = new Set(['/proc/net/tcp', '/proc/net/tcp6'].flatMap((table) => listeningInodes(table, port)));
+  const inodes = findListeningSockets(port);
   if (inodes.size === 0) return undefined;
   for (const entry of entriesOfSync('/proc')) {
     if (!/^\d+$/.test(entry) || !holdsSocket(entry, inodes)) continue;

@@ -26,6 +26,7 @@ import {
   onContainerStarting,
   onContainerTerminated,
   onImageInspected,
+  onPortConflict,
 } from './executors/containers.js';
 import { onExecutorContainerResized } from './executors/deliver.js';
 import {
@@ -141,6 +142,9 @@ class AgentSteps implements AgentCore {
         break;
       case 'image-inspected':
         onImageInspected(context, event.containerId, event.image);
+        break;
+      case 'port-conflict':
+        onPortConflict(context, event.containerId, event.conflict);
         break;
       case 'container-starting':
         onContainerStarting(context, event.checkpoint, event.networks);

@@ -83,6 +83,13 @@ export interface CheckEndedEvent {
   readonly result: TaskCheckResult;
 }
 
+/** Another process listens on a host port of a task. */
+export interface PortConflict {
+  /** Whether TASK_RUNNING must wait. Otherwise `message` is a warning. */
+  readonly isBlocking: boolean;
+  readonly message: string;
+}
+
 /** The libprocess address of an executor's v0 driver. */
 export interface DriverAddress {
   readonly frameworkId: string;
@@ -143,6 +150,8 @@ export type AgentEvent =
     }
   /** Sent before the container of a task with Docker semantics starts. */
   | { readonly kind: 'image-inspected'; readonly containerId: string; readonly image: checkpoint.TaskImage }
+  /** Sent before the container starts, and repeated while the conflict blocks. Undefined means that it has ended. */
+  | { readonly kind: 'port-conflict'; readonly containerId: string; readonly conflict: PortConflict | undefined }
   /** `networks` is set if the addresses were not known at `container-starting`. */
   | ({ readonly kind: 'container-launched'; readonly containerId: string } & Pick<
       ContainerProcess,

@@ -56,6 +56,7 @@ import { HostResourceMonitor, type HostResourceMonitorOptions } from './host-res
 import { LaunchPreparer, type LaunchPreparerOptions } from './launch-preparer.js';
 import { ContainerLaunchQueue } from './launches.js';
 import { liveContainerIdsIn, liveScopeKeysIn, liveTasksIn } from './live-tasks.js';
+import { PortConflictMonitor } from './port-conflicts.js';
 import type { SecretValueStore } from './secret-value-store.js';
 import { TaskVolumes } from './task-volumes.js';
 import { VolumeGate } from './volume-gate.js';
@@ -112,6 +113,7 @@ export class AgentShell {
   readonly usage: UsageMonitor;
   readonly io: IoMonitor;
   readonly #memory: MemoryGuard;
+  readonly #portConflicts: PortConflictMonitor;
   readonly #usageReports = new UsageReportSchedule();
   readonly #commandChecks: CommandChecks;
   readonly #checks: CheckRunner;
@@ -159,6 +161,7 @@ export class AgentShell {
       sandboxPath: (request) => this.#preparer.sandboxPath(request),
       processContext: (request) => this.#preparer.processContext(request),
     });
+    this.#portConflicts = new PortConflictMonitor(logger, (event) => this.#driver.post(event));
     this.#checks = new CheckRunner({
       network: createTaskPortDialer(containerizer),
       commands: this.#commandChecks,
@@ -282,6 +285,7 @@ export class AgentShell {
   async onTerminated(reported: ContainerTermination): Promise<void> {
     const termination = this.backups.finish(reported);
     this.#options.clones.forget(termination.containerId);
+    this.#portConflicts.forget(termination.containerId);
     if (this.#commandChecks.onTerminated(termination)) return;
     const { core, sandboxes } = this.#options;
     const tasks = [...(termination.waitStatus === 0 ? [] : core.view.frameworks.values())]
@@ -310,6 +314,7 @@ export class AgentShell {
     this.#launches.close();
     this.executors.close();
     this.#checks.close();
+    this.#portConflicts.close();
     this.backups.close();
     const ended = Promise.allSettled([
       ...this.#signalling,
@@ -329,6 +334,7 @@ export class AgentShell {
     if (event.kind !== 'container-launch-failed') return;
     this.#options.images.release(event.containerId);
     this.backups.release(event.containerId);
+    this.#portConflicts.forget(event.containerId);
     this.#volumeGate.release(event.containerId);
     void this.#hostMonitor.checkNow();
   }
@@ -336,6 +342,7 @@ export class AgentShell {
   async #prepare(request: LaunchRequest): Promise<ContainerSpec> {
     const spec = await this.#preparer.prepare(request);
     await this.#volumeGate.admitLaunch(request);
+    await this.#portConflicts.inspect(request);
     if (spec.environment[BACKUP_PLAN_VARIABLE] === undefined) return spec;
     // A task with the backup variable must either run the backup worker or fail. Its own command must never run,
     // because the masters may have exempted it from the requirement to use an image.

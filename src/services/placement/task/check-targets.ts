@@ -9,6 +9,7 @@
 import { effectiveHealthChecks, type InstancePlacement } from '../../records/instances.js';
 import type { HealthCheck, TaskTemplate } from '../../spec/app-spec.js';
 import { isOnHostNetwork, isResidentApp, isSchedulerCheck } from '../../spec/app-traits.js';
+import { hostPortRequirements } from '../host-ports.js';
 import { isOnAgentLocalNetwork } from './task-addresses.js';
 
 /** Host ports, in the order of the app's ports. Null for a mapping without a host port. */
@@ -48,6 +49,21 @@ export function resolveCheckTarget(
   );
   const isBridgeMode = spec.networks[0]?.mode === 'container/bridge';
   return hostPorts.includes(port) && (isBridgeMode || index === -1) ? { on: 'agent', port } : viaHostPort(index, port);
+}
+
+/**
+ * Returns the ports on the host network that the scheduler picked and that a health check probes. No other process can be
+ * meant to answer there. A resident instance keeps its ports, so its previous task may have left a listener on purpose.
+ */
+export function findDynamicCheckedPorts(spec: TaskTemplate, hostPorts: HostPorts): readonly number[] {
+  if (spec.healthChecks.length === 0 || !isOnHostNetwork(spec) || isResidentApp(spec)) return [];
+  const isChecked = (index: number) =>
+    spec.healthChecks.some(
+      ({ port, portIndex = 0, protocol }) => protocol !== 'COMMAND' && port === undefined && portIndex === index,
+    );
+  return hostPortRequirements(spec).flatMap((fixed, i) =>
+    fixed === undefined && isChecked(i) ? (hostPorts[i] ?? []) : [],
+  );
 }
 
 /** Returns the health check that a task delegates to its agent, if any. */

@@ -1,6 +1,7 @@
 /** Builds an instance's TaskInfo, including the discovery information for load balancers and DNS. */
 
 import type { Random } from '../../../base/random.js';
+import { buildAwaitedPortsLabels } from '../../../wire/awaited-ports.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
 import {
   TASK_PRIVATE_PORTS_LABEL,
@@ -23,6 +24,7 @@ import {
 } from '../../spec/secrets/secret-volumes.js';
 import type { PlacementDemand, WaitingTask } from '../placement.js';
 import type { AgentSupport } from '../scheduler-agent.js';
+import { findDynamicCheckedPorts } from './check-targets.js';
 import { withClaimLabels } from './claim-labels.js';
 import { buildMesosCheckInfo, buildMesosHealthCheck } from './task-checks.js';
 import { buildContainerInfo, toMesosLabels } from './task-container.js';
@@ -92,6 +94,7 @@ export function buildTaskInfo(order: TaskBuildInput): mesos.TaskInfo {
     ...(spec.scope === undefined || isJob ? [] : [{ key: TASK_SERVICE_LABEL, value: serviceNameOf(spec) }]),
     ...(spec.reaches === undefined ? [] : [{ key: TASK_REACHES_LABEL, value: spec.reaches.join() }]),
     ...privatePortLabels(ports),
+    ...buildAwaitedPortsLabels(findDynamicCheckedPorts(spec, place.ports)),
     ...(waiting.extraLabels ?? []),
   ];
   if (labels.length > 0) info.labels = { labels };

@@ -249,3 +249,20 @@ describe('the discovery info of a task', () => {
     ]);
   });
 });
+
+describe('the ports on which only the task may answer', () => {
+  const portDefinitions = [10_001, 10_002].map((port) => ({ port, protocol: 'tcp' as const }));
+  const check = { ...httpCheck(), portIndex: 1 };
+  const volumes = [{ containerPath: 'data', mode: 'RW', persistent: { type: 'root', size: 1, constraints: [] } }];
+
+  it.each<[string, object, string | undefined]>([
+    ['a dynamic port that a health check probes', {}, '31009'],
+    ['no fixed port', { requirePorts: true }, undefined],
+    ['no port of a check with a port number', { healthChecks: [{ ...check, port: 80 }] }, undefined],
+    ['no port of a command check', { healthChecks: [{ ...check, protocol: 'COMMAND' }] }, undefined],
+    ['no port of a resident app', { container: { type: 'MESOS', volumes } }, undefined],
+  ])('include %s', (_, difference, ports) => {
+    const { labels } = taskOf({ portDefinitions, healthChecks: [check], ...difference }, [31_005, 31_009]);
+    expect(labelsIn(labels)['mesoctl.awaited-ports']).toBe(ports);
+  });
+});

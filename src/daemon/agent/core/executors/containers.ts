@@ -7,7 +7,7 @@ import { startChecks } from '../checks/run-checks.js';
 import { toContainerRow } from '../model/container-row.js';
 import type { ContainerRun } from '../model/container-run.js';
 import type { TaskRun } from '../model/task-run.js';
-import type { AgentEvent } from '../protocol.js';
+import type { AgentEvent, PortConflict } from '../protocol.js';
 import { findCustomExecutorSession, getContainerExecutor, listContainerTasks } from '../step/live.js';
 import type { TaskContext } from '../tasks/context.js';
 import { reportStarting, reportTaskStatus } from '../tasks/report.js';
@@ -76,10 +76,28 @@ export function markContainerRunning(context: TaskContext, container: ContainerR
   reportStartingIn(context, container);
   if (container.kill !== undefined) beginKill(context, container);
   else if (container.parentId !== undefined) onGroupTaskRunning(context, listContainerTasks(context.state, container));
-  else if (findCustomExecutorSession(context.state, container) === undefined) {
-    reportRunning(context, container, found.description);
-    for (const task of listContainerTasks(context.state, container)) startChecks(context, task);
-  } else advanceTaskDelivery(context, getContainerExecutor(context.state, container));
+  else if (findCustomExecutorSession(context.state, container) === undefined)
+    onCommandRunning(context, container, found.description);
+  else advanceTaskDelivery(context, getContainerExecutor(context.state, container));
+}
+
+export function onPortConflict(context: TaskContext, containerId: string, conflict: PortConflict | undefined): void {
+  const container = context.state.liveContainers.get(containerId);
+  if (container === undefined) return;
+  container.portConflict = conflict;
+  const { kill, pendingRunning, phase } = container;
+  if (pendingRunning !== undefined && phase === 'running' && kill === undefined && conflict?.isBlocking !== true)
+    onCommandRunning(context, container, pendingRunning.description);
+}
+
+/** Reports TASK_RUNNING and starts the checks, unless only another process could answer them. */
+function onCommandRunning(context: TaskContext, container: ContainerRun, description: Uint8Array | undefined): void {
+  const { isBlocking = false, message } = container.portConflict ?? {};
+  container.pendingRunning = isBlocking ? { description } : undefined;
+  if (!isBlocking) reportRunning(context, container, description);
+  for (const task of listContainerTasks(context.state, container))
+    if (isBlocking) reportTaskStatus(context, task, { state: 'TASK_STARTING', source: 'SOURCE_EXECUTOR', message });
+    else startChecks(context, task);
 }
 
 /**
@@ -134,7 +152,8 @@ export function onContainerTerminated(context: TaskContext, termination: Contain
   }
   // A short task's exit can arrive before its launch event.
   const isTask = findCustomExecutorSession(context.state, container) === undefined;
-  if (isTask && container.kill === undefined) reportRunning(context, container);
+  const isBlocked = container.portConflict?.isBlocking === true;
+  if (isTask && !isBlocked && container.kill === undefined) reportRunning(context, container);
   handleContainerExit(context, container, termination);
 }
 
@@ -187,8 +206,9 @@ export function handleLostContainer(context: TaskContext, container: ContainerRu
 
 function reportRunning(context: TaskContext, container: ContainerRun, description?: Uint8Array): void {
   reportStartingIn(context, container);
+  const details = { data: description, message: container.portConflict?.message };
   for (const task of listContainerTasks(context.state, container))
-    if (task.state !== 'TASK_RUNNING') reportTaskStatus(context, task, shallowMerge(RUNNING, { data: description }));
+    if (task.state !== 'TASK_RUNNING') reportTaskStatus(context, task, shallowMerge(RUNNING, details));
 }
 
 /** Reports TASK_STARTING for the container's tasks. Skips custom executors, which report task states themselves. */

@@ -2,6 +2,7 @@
 import type { TimerHandle } from '../../../../base/timers.js';
 import type * as checkpoint from '../../../../wire/gen/mesoctl-checkpoint.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
+import type { PortConflict } from '../protocol.js';
 import type { ContainerView } from './view.js';
 
 /** The cause and the grace period deadline of a kill. */
@@ -37,6 +38,10 @@ export interface ContainerRun extends ContainerView {
   killTimer: TimerHandle | undefined;
   /** Whether the agent has let the launch run its command. Aborting such a launch has no effect. */
   isReleased: boolean;
+  /** Not checkpointed, so a restarted agent reports TASK_RUNNING without waiting. */
+  portConflict?: PortConflict | undefined;
+  /** The data of the TASK_RUNNING that waits for `portConflict` to end. */
+  pendingRunning?: { readonly description: Uint8Array | undefined } | undefined;
 }
 
 type Ids = Pick<ContainerRun, 'id' | 'frameworkId' | 'executorId'> & Partial<Pick<ContainerRun, 'parentId'>>;
