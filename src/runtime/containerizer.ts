@@ -10,6 +10,7 @@ import type { Tmpfs } from '../wire/container-settings.js';
 import type { LabelledCause } from '../wire/failure-cause.js';
 import type { FileModes, FileOptions } from '../wire/file-modes.js';
 import type * as mesos from '../wire/gen/mesos.js';
+import type { RateLimits } from '../wire/rate-limits.js';
 import type { ContainerizerName } from './containerizer-names.js';
 import type { ContainerRootfs, DockerProcessSettings, Rlimit, StreamsSpec } from './launcher/launch-plan.js';
 import type { ContainerStreams } from './streams/container-streams.js';
@@ -123,6 +124,8 @@ export interface ContainerSpec {
   };
   /** Limits from TaskInfo.limits. Infinity means unlimited, and undefined means unset. */
   readonly limits: { readonly cpus?: number | undefined; readonly memMb?: number | undefined };
+  /** Network and disk limits. In a task group they apply to the whole group. The launch fails unless they are enforced. */
+  readonly rateLimits?: RateLimits | undefined;
   readonly hostname?: string | undefined;
   /** The role of the task. It defaults to the parent container's, or else to `*`. */
   readonly role?: string | undefined;

@@ -77,6 +77,17 @@ const FEATURES = {
     remedy: 'run version 0.5.0 or later as root, with the plugin in its --csi-plugin-config-dir',
   },
   'backup-reads': { mustBeReported: true, use: 'listing and restoring backups in the web UI' },
+  'network-limits': {
+    mustBeReported: true,
+    use: 'limits.net_out and limits.net_in',
+    remedy:
+      'run version 0.5.0 or later as root, with the built-in bridge, tc, and a kernel with ifb, tbf, u32 and mirred',
+  },
+  'disk-limits': {
+    mustBeReported: true,
+    use: 'limits.disk_read, limits.disk_write and limits.disk_iops',
+    remedy: 'run version 0.5.0 or later with cgroups/io in --isolation, and with its --work-dir on a block device',
+  },
 } as const satisfies Record<string, FeatureRow>;
 
 /** The agent has a file for the node service of this CSI plugin. The plugin itself may be down. */

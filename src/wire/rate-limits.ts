@@ -1,6 +1,6 @@
 /**
  * The network and disk limits of a task, and the task labels that carry them, because Mesos has no fields for them.
- * Labels, definition keys and flags share one notation. Pure.
+ * Labels, definition keys and flags share one notation. Pure. See docs/reference/rate-limits.md.
  */
 import { isRejection, type Rejection, reject } from '../base/rejection.js';
 import { parseSize } from '../base/text/size.js';
@@ -78,6 +78,28 @@ function inLargestUnit(rate: number, units: Readonly<Record<string, number>>): s
 
 function labelKeyOf(name: RateLimitName): string {
   return `mesoctl.limits.${name}`;
+}
+
+/** Returns the agent features that the limits need. */
+export function featuresOfRateLimits({ disk_iops, disk_read, disk_write, net_in, net_out }: RateLimits = {}) {
+  return {
+    'network-limits': (net_out ?? net_in) !== undefined,
+    'disk-limits': (disk_read ?? disk_write ?? disk_iops) !== undefined,
+  };
+}
+
+/** Returns the lower of a limit and its ceiling. Undefined means unlimited. */
+export function lowerRate(rate: number | undefined, ceiling: number | undefined): number | undefined {
+  return rate === undefined ? ceiling : Math.min(rate, ceiling ?? rate);
+}
+
+/** Formats the limits that are set, in the order of `RATE_LIMIT_NAMES`. */
+export function formatRateLimits(limits: RateLimits = {}): { readonly [Name in RateLimitName]?: string } {
+  return Object.fromEntries(
+    RATE_LIMIT_NAMES.flatMap((name) =>
+      limits[name] === undefined ? [] : [[name, formatRateLimit(name, limits[name])]],
+    ),
+  );
 }
 
 /** Parses a value such as `100Mbit`, `50M` or `500`. Returns undefined for `unlimited`. */

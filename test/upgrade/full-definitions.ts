@@ -339,6 +339,15 @@ const NATIVE_APP = {
   reaches: ['shop'],
 };
 
+const RATE_LIMITED_APP = {
+  kind: 'app',
+  name: 'full/with-rate-limits',
+  cmd: './serve',
+  instances: 0,
+  network: 'bridge',
+  limits: { net_out: '100Mbit', net_in: '1Gbit', disk_read: '50M', disk_write: '20M', disk_iops: 500 },
+};
+
 const ownedFiles = { '/etc/site.conf': { content: 'listen 80', uid: 999, gid: 7, writable: true } };
 
 /** Sets the keys of 0.4.0, in each kind that has them. */
@@ -429,6 +438,8 @@ export async function deployFullDefinitions(client: ClusterClient): Promise<void
     const request = { documents: LEVEL_7_DOCUMENTS, skip_images: true, allow_missing_secrets: true };
     await client.services('POST', '/mesoctl/v2/apply', request);
   }
+  if (features.includes('network or disk limits'))
+    await client.services('POST', '/mesoctl/v2/apply', { documents: [RATE_LIMITED_APP] });
   if (features.includes('array')) {
     await client.services('POST', '/v2/apps', PRIORITY_APP);
     for (const job of BATCH_JOBS) await client.services('PUT', `/mesoctl/v1/jobs/${job.id}`, job);

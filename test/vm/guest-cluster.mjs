@@ -69,6 +69,7 @@ export class GuestCluster {
     this.agent = await this.#master.addAgent({
       isolation: this.#options.isolation,
       resources: this.#options.resources,
+      workDir: this.#options.workDir,
       args: ['--pids-limit', String(PIDS_LIMIT), ...this.#options.args],
     });
     const capabilities = this.#options.capabilities.map((type) => ({ type }));
@@ -104,6 +105,7 @@ export class GuestCluster {
       resources: scalars(request).map((one) => (options.isRevocable === true ? { ...one, revocable: {} } : one)),
       command: typeof command === 'string' ? { shell: true, value: command } : command,
       ...(options.limits === undefined ? {} : { limits: limitsOf(options.limits) }),
+      ...(options.labels === undefined ? {} : { labels: { labels: options.labels } }),
       ...(options.container === undefined ? {} : { container: options.container }),
     };
     const offers = await this.#takeOffers(request, options.isRevocable === true);

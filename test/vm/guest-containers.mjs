@@ -40,6 +40,7 @@ export function specOf(dir, command, options = {}) {
     sandboxDir: join(dir, 'sandboxes', containerId),
     requests: { cpus: options.cpus ?? 0.1, memMb: options.mem ?? 32, diskMb: options.disk ?? 0 },
     limits: { cpus: options.limits?.cpus, memMb: options.limits?.mem },
+    rateLimits: options.rateLimits,
     user: options.user,
     within: options.within,
     root: options.root,

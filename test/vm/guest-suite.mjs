@@ -6,6 +6,7 @@ import { addContainerizerCases } from './containerizer-cases.mjs';
 import { addDaemonCases } from './daemon-cases.mjs';
 import { addDevicesCases } from './devices-cases.mjs';
 import { addDiskCases } from './disk-cases.mjs';
+import { addDiskLimitCases } from './disk-limit-cases.mjs';
 import { addDockerCases } from './docker-cases.mjs';
 import { addExhaustionCases, addExhaustionDaemonCases } from './exhaustion-cases.mjs';
 import { GuestCluster, GuestMaster } from './guest-cluster.mjs';
@@ -32,6 +33,7 @@ runner.addTeardown(addResizeCases(runner));
 
 const master = new GuestMaster();
 runner.addTeardown(addDevicesCases(runner, master));
+runner.addTeardown(addDiskLimitCases(runner, master));
 
 const cluster = new GuestCluster(master);
 addDaemonCases(runner, cluster);

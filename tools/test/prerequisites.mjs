@@ -35,6 +35,7 @@ const PACKAGES = {
   'golang-github-gogo-protobuf-dev': `${GO_SOURCES}/gogo/protobuf`,
   'golang-github-mesos-mesos-go-dev': `${GO_SOURCES}/mesos/mesos-go`,
   groff: 'groff',
+  iperf3: 'iperf3',
   iproute2: 'ip',
   iptables: 'iptables',
   jq: 'jq',

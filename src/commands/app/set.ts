@@ -3,7 +3,7 @@ import { Flags } from '../../cli/oclif.js';
 import { splitAtDoubleDash } from '../../cli/shared/args/arguments.js';
 import { membershipFlags } from '../../cli/shared/args/client-flags.js';
 import { appArgs, rolloutFlags, servicesFlags } from '../../cli/shared/args/services-flags.js';
-import { minHealthyFlag, networkFlags, priorityFlag } from '../../cli/workloads/app/app-flags.js';
+import { minHealthyFlag, networkFlags, priorityFlag, rateLimitFlag } from '../../cli/workloads/app/app-flags.js';
 import { imageFlags, imageInputFromFlags, taskFlags } from '../../cli/workloads/launch/request/task-flags.js';
 import { taskSecretFlags } from '../../cli/workloads/secret/secret-flags.js';
 
@@ -37,6 +37,7 @@ export default class AppSet extends BaseCommand {
     mem: Flags.string({ summary: 'memory per instance: 512, 512M, 2G', helpValue: 'MB' }),
     disk: Flags.string({ summary: 'disk space per instance', helpValue: 'MB' }),
     gpus: Flags.integer({ summary: 'dedicated GPUs per instance', helpValue: 'N', min: 0, max: 1000 }),
+    'rate-limit': rateLimitFlag,
     priority: priorityFlag,
     user: Flags.string({
       summary: "user to run as, or a pod's default; with an image, also UID:GID",
@@ -69,7 +70,7 @@ export default class AppSet extends BaseCommand {
     const { args, flags } = await this.parse(AppSet, [...before]);
     const { setApp } = await import('../../cli/workloads/app/set-app.js');
     const input = { ...flags, ...imageInputFromFlags(flags), volumes: flags.volume, words: after ?? [] };
-    const { 'min-healthy': minHealthy, 'volume-size': volumeSize } = flags;
-    process.exitCode = await setApp(args.app, { ...input, minHealthy, volumeSize }, flags);
+    const { 'min-healthy': minHealthy, 'rate-limit': rateLimits, 'volume-size': volumeSize } = flags;
+    process.exitCode = await setApp(args.app, { ...input, minHealthy, rateLimits, volumeSize }, flags);
   }
 }

@@ -17,6 +17,7 @@ import { type Endpoint, hostAndPort } from '../../net/address.js';
 import { isIpAddress } from '../../net/ip.js';
 import { Resources } from '../../offers/resources/resources.js';
 import type { Containerizer } from '../../runtime/containerizer.js';
+import { findDisk } from '../../runtime/devices/find-disk.js';
 import { readBootId } from '../../runtime/fingerprint/machine.js';
 import { probePrivateRules } from '../../runtime/network/bridge/private-rules.js';
 import { hasEmulation } from '../../runtime/provision/emulation.js';
@@ -48,6 +49,7 @@ import { createAgentCore } from './core/agent-core.js';
 import type { AgentCoreExitReason, CheckpointState, RecoveredContainerState } from './core/protocol.js';
 import { type ExecutorDriverServer, openExecutorDriverServer } from './drivers/open-drivers.js';
 import { listenAsAgent } from './http/listen.js';
+import { probeNetworkLimits } from './networks/network-limits.js';
 import { openResourceUsageReader } from './oversubscription/create-oversubscription.js';
 import { AgentShell } from './shell/agent-shell.js';
 import { requireCheckpointedResourcesFit } from './shell/checkpointed-resources.js';
@@ -181,6 +183,8 @@ class RunningAgent implements AgentHandle {
       state.resources,
       checkpointDirectory(agent.config.workDir),
     );
+    const hasBridge = await agent.networks?.hasBuiltInBridge();
+    const hasNetworkLimits = await probeNetworkLimits(agent.config, hasBridge === true, agent.logger);
     const containerizer = await openContainerComponents(agent, {
       hasRunBefore,
       offeredMemMb: Resources.of(agentInfo.resources ?? []).scalar('mem'),
@@ -196,6 +200,8 @@ class RunningAgent implements AgentHandle {
     agent.networkMounts = await openNetworkMounts(agent, state);
     const builtIn = containerizer.featuresFor(undefined);
     const privatePorts = agent.networks?.privatePorts;
+    const hasDiskLimits =
+      builtIn.isolation.includes('cgroups/io') && (await findDisk(agent.config.workDir)) !== undefined;
     const core = createAgentCore({
       config: agent.config,
       agentInfo,
@@ -218,11 +224,13 @@ class RunningAgent implements AgentHandle {
         usage: true,
         emulation: (await hasEmulation()) || undefined,
         teams: builtIn.supportsTeams,
-        scopes: await agent.networks?.hasBuiltInBridge(),
+        scopes: hasBridge,
         'nftables/private-ports': privatePorts?.isEnforced
           ? await probePrivateRules(privatePorts.taskCgroup)
           : undefined,
         'reached-scopes': true,
+        'network-limits': hasNetworkLimits || undefined,
+        'disk-limits': hasDiskLimits || undefined,
       },
       isolation: builtIn.isolation,
       privatePortRules: privatePorts?.rules,

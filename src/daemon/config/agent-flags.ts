@@ -4,12 +4,14 @@ import { type FlagKind, type FlagTable, flagWithDefault, optionalFlag } from '..
 import * as kinds from '../../base/flags/kinds.js';
 import { isRejection, type Rejection, reject } from '../../base/rejection.js';
 import { parseSubnet } from '../../base/subnet.js';
+import { parseSize } from '../../base/text/size.js';
 import { isIpAddress } from '../../net/ip.js';
 import { parseAttributes } from '../../offers/resources/attributes.js';
 import { Resources } from '../../offers/resources/resources.js';
 import { validateContainerizersFlag } from '../../runtime/containerizer-names.js';
 import { ISOLATOR_FLAGS } from '../../runtime/isolators/definitions.js';
 import { parseIsolation } from '../../runtime/isolators/parse-isolation.js';
+import { RATE_UNITS } from '../../wire/rate-limits.js';
 import { validateRole } from '../../wire/validation/roles.js';
 import { AGENT_ACCESS_FLAGS } from './agent-access-flags.js';
 import { AGENT_IMAGE_FLAGS } from './agent-image-flags.js';
@@ -25,6 +27,17 @@ const absolutePath: FlagKind<string> = {
   allowed: 'an absolute path',
   isPath: true,
   parse: (text) => (/^\/[^\0]+$/.test(text) ? text : reject('invalid', 'must be an absolute path')),
+};
+
+const bytesPerSecond: FlagKind<number> = {
+  label: 'SIZE',
+  allowed: 'bytes per second from 1KB to 11GB, for example 10MB, or 0 for no limit',
+  parse(text) {
+    const bytes = parseSize(text, { bareBytes: 1 });
+    const { max, min } = RATE_UNITS.net_out;
+    const isValid = !isRejection(bytes) && (bytes === 0 || (bytes >= min && bytes <= max));
+    return isValid ? Math.round(bytes) : reject('invalid', `must be ${bytesPerSecond.allowed}`);
+  },
 };
 
 export const AGENT_FLAGS = {
@@ -341,6 +354,18 @@ export const AGENT_FLAGS = {
     name: 'network-bridge-subnet',
     summary: 'subnet for tasks on the "bridge" network (default: one that this host does not use)',
     kind: kinds.textOf('ADDRESS/BITS', 'an IPv4 subnet in CIDR notation, for example 10.1.2.0/24', checkSubnet),
+    group: 'tasks',
+  }),
+  egressRateLimit: optionalFlag({
+    name: 'egress-rate-limit-per-container',
+    summary: 'highest rate at which each container on the "bridge" network sends (default: no limit)',
+    kind: bytesPerSecond,
+    group: 'tasks',
+  }),
+  ingressRateLimit: optionalFlag({
+    name: 'ingress-rate-limit-per-container',
+    summary: 'highest rate at which each container on the "bridge" network receives (default: no limit)',
+    kind: bytesPerSecond,
     group: 'tasks',
   }),
   publishedPortSources: optionalFlag({

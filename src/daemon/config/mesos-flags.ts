@@ -35,6 +35,7 @@ const LOGS = 'logs are JSON on stderr; --external-log-file names the file where 
 const ELECTION = 'masters elect their leader without ZooKeeper: see "mesoctl help operate/masters"';
 const REGISTRY = 'the cluster state is always stored in the work directory of each master';
 const ALWAYS_ON = 'mesoctl always behaves as if it were true';
+const FIXED_RATES = 'rates are fixed: use --egress-rate-limit-per-container and --ingress-rate-limit-per-container';
 const PORT_MAPPING =
   'the isolator network/port_mapping is not supported; networks are "bridge" and those of --network-cni-config-dir';
 const APPC = 'appc images are not supported';
@@ -185,9 +186,9 @@ export const UNIMPLEMENTED_AGENT_FLAGS: UnimplementedMesosFlagTable = {
   zk_session_timeout: ignored('agents do not use ZooKeeper', '10secs'),
 
   // Bandwidth limits.
-  ...rows(unsupported(PORT_MAPPING), [
-    ...['egress_burst', 'egress_ceil_limit', 'egress_rate_limit_per_container', 'egress_rate_per_cpu'],
-    ...['ingress_burst', 'ingress_ceil_limit', 'ingress_rate_limit_per_container', 'ingress_rate_per_cpu'],
+  ...rows(unsupported(FIXED_RATES), [
+    ...['egress_burst', 'egress_ceil_limit', 'egress_rate_per_cpu'],
+    ...['ingress_burst', 'ingress_ceil_limit', 'ingress_rate_per_cpu'],
     ...['maximum_egress_rate_limit', 'maximum_ingress_rate_limit'],
     ...['minimum_egress_rate_limit', 'minimum_ingress_rate_limit'],
   ]),

@@ -114,6 +114,8 @@ export class DockerContainerizer implements NonMesosContainerizer {
     if (joins !== undefined) return this.#access.launch({ ...spec, joins }, this.#find(joins), starting);
     if (spec.within !== undefined)
       throw new MesoError('LAUNCH_FAILED', 'Nested containers are not supported in a Docker container');
+    if (spec.rateLimits !== undefined)
+      throw new MesoError('LAUNCH_FAILED', 'Docker Engine cannot enforce network or disk limits: use the type MESOS');
     if (this.#containers.has(containerId))
       throw new MesoError('LAUNCH_FAILED', `the container ${containerId} already exists`);
     const container = new DockerContainer(spec, spec, this.#deps);

@@ -11,6 +11,7 @@ import type { Logger } from '../../base/system/logger.js';
 import type * as mesos from '../../wire/gen/mesos.js';
 import { namedNetworks } from '../../wire/named-networks.js';
 import { getNetworkScopeLabel, SCOPE_LABEL } from '../../wire/network-scope.js';
+import { featuresOfRateLimits } from '../../wire/rate-limits.js';
 import { DEFAULT_ROLE } from '../../wire/validation/roles.js';
 import type { ContainerSpec } from '../containerizer.js';
 import { type MountStep, privateDirOf } from '../launcher/launch-plan.js';
@@ -19,6 +20,7 @@ import { filterValidHostNames } from '../network/host-names.js';
 import { readHostNetworkFiles } from '../network/host-network-files.js';
 import { HostsFileManager, type NetworkMember } from '../network/hosts.js';
 import { formatExtraHosts, withDnsSettings } from '../network/name-settings.js';
+import type { NetworkLimits } from '../network/network.js';
 import { buildContainerResolvConf } from '../network/resolver.js';
 import type { RootlessNetworks } from '../network/rootless-networks.js';
 import { parseNetDevStatistics } from '../network/traffic.js';
@@ -72,6 +74,7 @@ export function networkCniIsolator(
         throw new MesoError('LAUNCH_FAILED', 'container networks are not available on this agent');
       const user = own?.register(spec, requested);
       if (own !== undefined && user !== undefined) return own.prepare(spec, user, requested, context);
+      requireNoNetworkLimits(spec);
       return {
         unmounts: hasMounts ? settings?.containers.mounts : [],
         files: await hostFilesFor(spec),
@@ -92,6 +95,7 @@ function rootlessNetwork({ directory, rootless }: RootlessNetworkSettings): Isol
   return createIsolator('network/cni', {
     async prepare(spec) {
       const { containerId, root, within } = spec;
+      requireNoNetworkLimits(spec);
       if (requestedNetworks(spec).length === 0 && !(within && hasNetwork(within.containerId)))
         return { files: await hostFilesFor(spec) };
       const hostname = hostnameOf(spec) ?? containerId;
@@ -122,6 +126,15 @@ function rootlessNetwork({ directory, rootless }: RootlessNetworkSettings): Isol
       await rootless.release(containerId);
     },
   });
+}
+
+function networkLimitsOf({ rateLimits }: ContainerSpec): NetworkLimits | undefined {
+  return featuresOfRateLimits(rateLimits)['network-limits'] ? rateLimits : undefined;
+}
+
+function requireNoNetworkLimits(spec: ContainerSpec): void {
+  if (networkLimitsOf(spec) === undefined) return;
+  throw new MesoError('LAUNCH_FAILED', 'cannot enforce the network limits: use the network bridge on a root agent');
 }
 
 /** Returns the network configuration files for a container on the host's network. */
@@ -193,7 +206,8 @@ class OwnNetworks {
     if (ownerId === undefined) return undefined;
     const hostname = hostnameOf(spec) ?? this.#containers.hostnameOf(ownerId);
     checkHostnameLength(hostname);
-    return { containerId, ownerId, names: [hostname, ...(spec.names ?? [])], role, scopes: spec.scopes };
+    const names = [hostname, ...(spec.names ?? [])];
+    return { containerId, ownerId, names, role, scopes: spec.scopes, limits: networkLimitsOf(spec) };
   }
 
   async prepare(

@@ -8,6 +8,7 @@ import { getErrorMessage, MesoError } from '../../base/error.js';
 import { shallowMerge } from '../../base/merged.js';
 import { readOrEmptySync } from '../../base/system/optional-files.js';
 import type { FileOptions } from '../../wire/file-modes.js';
+import { featuresOfRateLimits } from '../../wire/rate-limits.js';
 import { isSystemContainer } from '../../wire/system-container.js';
 import type { Cgroup } from '../cgroups/cgroup.js';
 import { isExecSession } from '../cgroups/oom-groups.js';
@@ -115,6 +116,8 @@ export class LaunchPreparation {
       const cgroupPaths = { cgroup: cgroups?.own, outerCgroup: isExecSession(spec) ? cgroups?.outer : undefined };
       return buildLaunchPlan(spec, [{ environment }], { ...settings, ...cgroupPaths, joined, userMap, image });
     }
+    if (featuresOfRateLimits(spec.rateLimits)['disk-limits'] && !this.#runtime.isolation.includes('cgroups/io'))
+      throw new MesoError('LAUNCH_FAILED', "cannot enforce the disk limits: add cgroups/io to the agent's --isolation");
     await requireDirectoryImageAccess(spec, user, signal);
     const volumes = requestedVolumes(spec);
     const identity = isDockerSpec(spec) ? await this.docker.identify(spec, user) : undefined;

@@ -23,7 +23,14 @@ import {
   type StoredInterface,
 } from './interfaces.js';
 import type { NetworkNamespaces } from './namespaces.js';
-import type { AttachedInterface, Network, NetworkLookup, RecoveredInterface } from './network.js';
+import type {
+  AttachedInterface,
+  AttachRequest,
+  Network,
+  NetworkLimits,
+  NetworkLookup,
+  RecoveredInterface,
+} from './network.js';
 
 /** Initial delay of the exponential backoff for failed detaches. */
 const FIRST_RETRY_MS = 1000;
@@ -55,6 +62,8 @@ export interface NetworkNamespaceMember {
   readonly role?: string | undefined;
   /** The scopes to join, if this container is the first in the namespace. */
   readonly scopes?: ContainerScopes | undefined;
+  /** The limits of the namespace, if this container is the first in it. */
+  readonly limits?: NetworkLimits | undefined;
 }
 
 export interface ContainerInterface extends AttachedInterface {
@@ -174,7 +183,7 @@ export class ContainerNetworks {
    * after a failure, call `leave` for the container and then for the owner. Throws LAUNCH_FAILED.
    */
   async enter(
-    { containerId, names, ownerId, role, scopes }: NetworkNamespaceMember,
+    { containerId, limits, names, ownerId, role, scopes }: NetworkNamespaceMember,
     wanted: readonly mesos.NetworkInfo[],
     signal?: AbortSignal,
   ): Promise<string> {
@@ -182,7 +191,7 @@ export class ContainerNetworks {
     // Register first, so that the network is not released concurrently.
     if (!isOwner) await this.#nested.save(containerId, { ownerId, names, role });
     await this.#serialize(ownerId, () =>
-      this.#provide(ownerId, wanted, isOwner ? { names, role, scopes, signal } : { role, scopes }),
+      this.#provide(ownerId, wanted, isOwner ? { limits, names, role, scopes, signal } : { limits, role, scopes }),
     );
     const path = this.settings.namespaces.find(ownerId);
     if (path !== undefined) return path;
@@ -233,7 +242,7 @@ export class ContainerNetworks {
   async #provide(
     ownerId: string,
     wanted: readonly mesos.NetworkInfo[],
-    { names, role, scopes, signal }: Omit<Owner, 'interfaces'> & { readonly signal?: AbortSignal | undefined },
+    { limits, names, role, scopes, signal }: Omit<Owner, 'interfaces'> & Pick<AttachRequest, 'limits' | 'signal'>,
   ): Promise<void> {
     const previous = this.#owners.find(ownerId);
     if (previous?.interfaces.every(({ attached }) => attached !== undefined) === true) return;
@@ -247,6 +256,7 @@ export class ContainerNetworks {
       role,
       scopes: scopes?.keys,
       privatePorts: scopes?.privatePorts,
+      limits,
       signal,
     };
     await attachInterfaces(found, target, (interfaces) =>

@@ -52,7 +52,10 @@ export async function resolveRequestedNetworks(
  */
 export async function attachInterfaces(
   wanted: readonly RequestedInterface[],
-  target: Pick<AttachRequest, 'containerId' | 'namespacePath' | 'privatePorts' | 'role' | 'scopes' | 'signal'>,
+  target: Pick<
+    AttachRequest,
+    'containerId' | 'limits' | 'namespacePath' | 'privatePorts' | 'role' | 'scopes' | 'signal'
+  >,
   save: (interfaces: readonly StoredInterface[]) => Promise<void>,
 ): Promise<void> {
   const requests = wanted.map(({ network, ...own }) => ({ network, request: { ...own, ...target } }));
@@ -68,6 +71,11 @@ export async function attachInterfaces(
         throw new MesoError(
           'LAUNCH_FAILED',
           `the CNI network "${network.name}" cannot keep ports private: use the built-in bridge`,
+        );
+      if (request.limits !== undefined && network.supportsLimits !== true)
+        throw new MesoError(
+          'LAUNCH_FAILED',
+          `the CNI network "${network.name}" cannot enforce network limits: use the built-in bridge`,
         );
       return (await network.plan(request)) ?? null;
     }),

@@ -5,6 +5,7 @@
  */
 
 import type * as mesos from '../../wire/gen/mesos.js';
+import type { RateLimits } from '../../wire/rate-limits.js';
 import type { PrivatePortStore } from './private-port-store.js';
 import type { ScopeStore } from './scope-store.js';
 
@@ -19,6 +20,8 @@ export interface TaskPrivatePorts {
   readonly taskId: string;
   readonly hostPorts: readonly number[];
 }
+
+export type NetworkLimits = Pick<RateLimits, 'net_in' | 'net_out'>;
 
 export interface InterfaceRequest {
   readonly containerId: string;
@@ -39,6 +42,8 @@ export interface AttachRequest extends InterfaceRequest {
   readonly role?: string | undefined;
   readonly scopes?: readonly string[] | undefined;
   readonly privatePorts?: TaskPrivatePorts | undefined;
+  /** Undefined if the task has no network limit. */
+  readonly limits?: NetworkLimits | undefined;
 }
 
 export interface ResolverConfig {
@@ -73,6 +78,7 @@ export interface RecoveredInterface {
 export interface Network {
   readonly name: string;
   readonly supportsPrivatePorts?: boolean;
+  readonly supportsLimits?: boolean;
   /**
    * Called once, before other methods, with the interfaces that may exist from before an agent restart. Some may be
    * detached afterwards. Not called if there are none.

@@ -69,6 +69,7 @@ export function taskTemplateOf(job: JobSpec): TaskTemplate {
     disk: job.run.disk,
     gpus: job.run.gpus,
     resourceLimits: job.run.resourceLimits,
+    rateLimits: job.run.rateLimits,
     executor: '',
     user,
     env,

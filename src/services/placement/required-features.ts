@@ -3,6 +3,7 @@
  * launch without it (`runtime/validation/support.ts`), and not if it would ignore the setting. Pure.
  */
 import { type AgentFeature, featuresOfCsiPlugins, listFeatures } from '../../wire/agent-features.js';
+import { featuresOfRateLimits } from '../../wire/rate-limits.js';
 import type { TaskTemplate } from '../spec/app-spec.js';
 import { isPrivatePort } from '../spec/app-traits.js';
 import { csiPluginsOf, usesCsiVolumes } from '../spec/csi-volume.js';
@@ -39,6 +40,7 @@ export function requiredFeatures(spec: TaskTemplate, hasEngine: boolean): readon
     'nftables/private-ports':
       isBuiltIn && spec.container?.portMappings?.some((port) => isPrivatePort(port) && port.hostPort !== undefined),
     'network-volumes': spec.volumeClasses !== undefined,
+    ...featuresOfRateLimits(spec.rateLimits),
     ...featuresOfCsiPlugins(csiPluginsOf(spec)),
   };
   return listFeatures(needs, true);

@@ -4,6 +4,8 @@
  *
  * Durations are in seconds and sizes in MB.
  */
+
+import type { RateLimits } from '../../wire/rate-limits.js';
 import type { AccountDefaults } from './account-defaults.js';
 import type {
   BackupSettings,
@@ -45,6 +47,8 @@ export interface TaskTemplate extends ImageSettings {
   readonly disk: number;
   readonly gpus: number;
   readonly resourceLimits?: ResourceLimits | undefined;
+  /** The network and disk limits of each task or pod. Never empty. */
+  readonly rateLimits?: RateLimits | undefined;
   /** Path of a custom executor; "" for the built-in one. */
   readonly executor: string;
   readonly user?: string | undefined;

@@ -32,6 +32,7 @@ const COMMON_FIELDS = {
   // This has no level, because tasks wait for an agent that reports the feature through an upgraded master.
   reaches: { hidden: 'native' },
   priority: { hidden: 'extension', inPlace: true, level: 5 },
+  rateLimits: { hidden: 'native', level: 8, feature: 'network or disk limits' },
 } as const;
 
 /** The fields of apps and pods. */

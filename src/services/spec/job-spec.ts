@@ -3,6 +3,7 @@
  * sizes in MB.
  */
 
+import type { RateLimits } from '../../wire/rate-limits.js';
 import type { AccountDefaults } from './account-defaults.js';
 import type { AppContainer, AppNetwork, ImageSettings } from './app-spec.js';
 import type {
@@ -65,6 +66,8 @@ export interface RunSpec extends ImageSettings, BatchSettings {
   readonly gpus: number;
   /** Limits above `cpus` and `mem`. Metronome's responses omit them. */
   readonly resourceLimits?: ResourceLimits | undefined;
+  /** The network and disk limits of each task or pod. Never empty. */
+  readonly rateLimits?: RateLimits | undefined;
   readonly env: Readonly<Record<string, string | SecretReference>>;
   readonly secrets: SecretDeclarations;
   readonly files?: FileMap | undefined;

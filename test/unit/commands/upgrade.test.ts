@@ -217,7 +217,7 @@ describe('the downgrade check', () => {
   it('names every earlier release once the upgrade is complete', () => {
     const definitions = { features: ['routes'], examples: ['/web'] };
     expect(rollbackLines(cluster([NEW], [group(NEW, 1)], { registry: RAISED, definitions }))).toEqual([
-      `masters to ${PREVIOUS}: yes, until the cluster state contains the key class, protect or members, or an app with a CSI volume`,
+      `masters to ${PREVIOUS}: yes, until the cluster state contains the key class, protect or members, a network or disk limit, or an app with a CSI volume`,
       `masters to ${BEFORE_LEASES}: yes, until the cluster state contains a new key or a changed run`,
       `masters to ${BEFORE_TEAMS}: yes, until the cluster state contains teams, single sign-on, pushed images, a Compose file, a project or a new key`,
       `masters to ${BEFORE_SECRETS}: no, stored versions of apps or jobs (/web) use routes, which ${BEFORE_SECRETS} does not support`,
@@ -238,10 +238,13 @@ describe('the downgrade check', () => {
     expect(record).toMatchObject({ back: { masters: { to: NEW, possible: true, lasting: true } } });
   });
 
-  it.each(['protect', 'CSI volumes'])('refuses 0.4.0 while a definition uses %s', (feature) => {
-    const seen = cluster([NEW], [], { registry: WITH_TEAMS, definitions: using(feature) });
-    expect(check(seen, { to: '0.4.0' }).words).toBe('REFUSED NO_WAY_BACK');
-  });
+  it.each(['protect', 'CSI volumes', 'network or disk limits'])(
+    'refuses 0.4.0 while a definition uses %s',
+    (feature) => {
+      const seen = cluster([NEW], [], { registry: WITH_TEAMS, definitions: using(feature) });
+      expect(check(seen, { to: '0.4.0' }).words).toBe('REFUSED NO_WAY_BACK');
+    },
+  );
 
   it('knows every release', () => {
     expect(EARLIER_RELEASES).toEqual(RELEASES.map(({ version }) => version).reverse());

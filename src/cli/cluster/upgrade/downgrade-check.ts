@@ -64,7 +64,7 @@ const UNREADABLE_CONTENTS: Readonly<Partial<Record<number, string>>> = {
   4: 'secrets, or apps or jobs with new keys such as files',
   5: 'teams, single sign-on, pushed images, a Compose file, a project or a new key',
   6: 'a new key or a changed run',
-  7: 'the key class, protect or members, or an app with a CSI volume',
+  7: 'the key class, protect or members, a network or disk limit, or an app with a CSI volume',
 };
 const SAME_FORMAT = 'the storage format is unchanged';
 const EXCEPT_AFTER_MOUNTS = 'except for agents that have ever had a volume with a class';

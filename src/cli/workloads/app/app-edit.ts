@@ -12,6 +12,7 @@ import {
   type ContainerInput,
   parseDurationFlag,
   parsePlainFlags,
+  parseRateLimitFlags,
   type Setting,
   withSettings,
 } from './container-request.js';
@@ -41,7 +42,9 @@ export function parseAppEdit(input: AppEditInput, ownEnv: NodeJS.ProcessEnv) {
   const keys = [...Object.keys(parsePlainFlags(input)), ...definedImageOptionKeys(parseImageOptions(input, true))];
   const minHealthy = parseDurationFlag('--min-healthy', input.minHealthy);
   const given = [alias, image, imageSemantics, minHealthy, route, scope, secrets, volumes, volumeSize];
-  const changes = [...keys, ...env, ...labels, ...words, ...given].filter((one) => one !== undefined);
+  const changes = [...keys, ...env, ...labels, ...parseRateLimitFlags(input), ...words, ...given].filter(
+    (one) => one !== undefined,
+  );
   if (changes.length === 0)
     throw new MesoError('BAD_INPUT', 'nothing to set: specify a change, such as --mem 512 or --env MODE=fast', {
       suggestions: ['mesoctl app set --help'],

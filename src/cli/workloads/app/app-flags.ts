@@ -38,6 +38,14 @@ export const priorityFlag = Flags.integer({
   max: MAX_PRIORITY,
 });
 
+export const rateLimitFlag = Flags.string({
+  summary:
+    'limit per second: net_out=100Mbit, net_in=1Gbit, disk_read=50M, disk_write=50M, disk_iops=500; unlimited removes it',
+  helpValue: 'KEY=RATE',
+  multiple: true,
+  multipleNonGreedy: true,
+});
+
 export const minHealthyFlag = Flags.string({
   summary: 'how long a new instance must stay up and healthy before it is ready: 10s',
   helpValue: 'DURATION',
@@ -66,6 +74,7 @@ export const appFlags = {
     default: '*',
   }),
   priority: priorityFlag,
+  'rate-limit': rateLimitFlag,
   where: whereFlag,
   gpus: Flags.integer({ summary: 'dedicated GPUs per instance', helpValue: 'N', min: 1, max: 1000 }),
   'health-http': Flags.string({

@@ -1,11 +1,13 @@
 /** Applies the flags that `app run`, `app set`, `job run` and `job schedule` share to a document. An omitted flag changes nothing. */
 
-import { unwrapParsedFlag } from '../../../base/flags/bad-flag.js';
+import { invalidFlagError, unwrapParsedFlag } from '../../../base/flags/bad-flag.js';
 import { withoutUndefined } from '../../../base/json-object.js';
 import { parseDuration } from '../../../base/text/duration.js';
 import { parseMegabytes } from '../../../base/text/size.js';
 import { DURATION, SIZE } from '../../../services/formats/native/units.js';
 import { definedImageOptionKeys, toDockerParameterName } from '../../../services/spec/images/image-options.js';
+import { splitParameter } from '../../../wire/container-settings.js';
+import { formatRateLimit, parseRateLimit, RATE_LIMIT_NAMES } from '../../../wire/rate-limits.js';
 import { parseCpus } from '../../shared/args/task-resources.js';
 import { type ImageInput, parseImageOptions } from '../launch/request/image-request.js';
 import { parseDockerParamFlag } from '../launch/request/runtime-request.js';
@@ -26,6 +28,7 @@ export interface ContainerInput extends ImageInput, NetworkInput, VolumeInput {
   readonly mem?: string | undefined;
   readonly disk?: string | undefined;
   readonly gpus?: number | undefined;
+  readonly rateLimits?: readonly string[] | undefined;
   readonly priority?: number | undefined;
   readonly grace?: string | undefined;
   readonly user?: string | undefined;
@@ -46,6 +49,18 @@ export function parsePlainFlags({ cpus, disk, gpus, grace, hostUser, mem, priori
   });
 }
 
+/** Parses the values of `--rate-limit` into keys of `limits`. A removed limit is undefined. Throws BAD_INPUT. */
+export function parseRateLimitFlags({ rateLimits = [] }: ContainerInput) {
+  return rateLimits.map((text) => {
+    const [key, value] = splitParameter(text, /=/);
+    const name = RATE_LIMIT_NAMES.find((one) => one === key);
+    if (name === undefined)
+      throw invalidFlagError('--rate-limit', `"${text}" is not KEY=RATE with a key of ${RATE_LIMIT_NAMES.join(', ')}`);
+    const rate = unwrapParsedFlag('--rate-limit', parseRateLimit(name, value));
+    return [name, rate === undefined || name === 'disk_iops' ? rate : formatRateLimit(name, rate)] as const;
+  });
+}
+
 export function parseDurationFlag(flag: string, text: string | undefined): string | undefined {
   return text === undefined ? undefined : DURATION.format(unwrapParsedFlag(flag, parseDuration(text)) / 1000);
 }
@@ -53,6 +68,7 @@ export function parseDurationFlag(flag: string, text: string | undefined): strin
 /** Applies the container flags and `env` to `document` in place. Throws BAD_INPUT naming the invalid flag. */
 export function applyContainerFlags(document: Workload, input: ContainerInput, env: readonly Setting[]): void {
   Object.assign(document, parsePlainFlags(input));
+  for (const [name, rate] of parseRateLimitFlags(input)) document.limits = { ...document.limits, [name]: rate };
   preservingNetwork(document, () => applyImageFlags(document, input));
   if (input.words.length > 0) setCommand(document, input.words);
   if (env.length > 0) document.env = withSettings(document.env, env);

@@ -2,7 +2,7 @@
 
 import { Flags } from '../../oclif.js';
 import { userFlag } from '../../shared/args/services-flags.js';
-import { networkFlags, priorityFlag } from '../app/app-flags.js';
+import { networkFlags, priorityFlag, rateLimitFlag } from '../app/app-flags.js';
 import { taskFlags, whereFlag } from '../launch/request/task-flags.js';
 import { taskSecretFlags } from '../secret/secret-flags.js';
 
@@ -32,6 +32,7 @@ export const jobFlags = {
     default: '*',
   }),
   scope: networkFlags().scope,
+  'rate-limit': rateLimitFlag,
   where: whereFlag,
   gpus: Flags.integer({ summary: 'number of dedicated GPUs', helpValue: 'N', min: 1, max: 1000 }),
   output: Flags.string({

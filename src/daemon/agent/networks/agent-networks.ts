@@ -16,6 +16,7 @@ import { PrivatePortStore } from '../../../runtime/network/private-port-store.js
 import { ScopeStore } from '../../../runtime/network/scope-store.js';
 import type { AgentConfig } from '../../config/agent-config.js';
 import { checkpointDirectory } from '../checkpoint/location.js';
+import { networkCeilingsOf } from './network-limits.js';
 
 export interface KnownNetwork {
   /** Undefined if the configuration file has no name. */
@@ -38,7 +39,13 @@ export interface AgentNetworks extends NetworkLookup {
 
 type Settings = Pick<
   AgentConfig,
-  'networkBridgeSubnet' | 'networkCniConfigDir' | 'networkCniPluginsDirs' | 'publishedPortSources' | 'workDir'
+  | 'egressRateLimit'
+  | 'ingressRateLimit'
+  | 'networkBridgeSubnet'
+  | 'networkCniConfigDir'
+  | 'networkCniPluginsDirs'
+  | 'publishedPortSources'
+  | 'workDir'
 >;
 
 /** Returns undefined unless the agent runs as root, which container networking requires. Throws BAD_INPUT. */
@@ -90,6 +97,7 @@ export function createAgentNetworks(
     scopes,
     sourceFilter,
     subnet: networkBridgeSubnet,
+    ceilings: networkCeilingsOf(settings),
     stateDir,
     logger,
   });

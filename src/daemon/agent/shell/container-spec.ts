@@ -22,6 +22,7 @@ import { parseFileModes, parseFileOptions } from '../../../wire/file-modes.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
 import { hasAttachedInput } from '../../../wire/launch-label.js';
 import { namedNetworks } from '../../../wire/named-networks.js';
+import { parseRateLimitLabels } from '../../../wire/rate-limits.js';
 import {
   isOnAgentBridge,
   privatePortsOfTask,
@@ -58,6 +59,8 @@ export function containerSpec(request: LaunchRequest, inputs: ContainerSpecInput
   if (isRejection(fileModes)) throw new MesoError('LAUNCH_FAILED', fileModes.message);
   const fileOptions = parseFileOptions(labels);
   if (isRejection(fileOptions)) throw new MesoError('LAUNCH_FAILED', fileOptions.message);
+  const rateLimits = parseRateLimitLabels(task.labels);
+  if (isRejection(rateLimits)) throw new MesoError('LAUNCH_FAILED', rateLimits.message);
   const options = parseDockerRunOptions(request);
   return {
     containerId: request.containerId,
@@ -83,6 +86,7 @@ export function containerSpec(request: LaunchRequest, inputs: ContainerSpecInput
     imageVolumes: inputs.imageVolumes,
     user: inputs.switchUser ? resolveProcessUser(request) : undefined,
     ...containerSize(executor, [task]),
+    rateLimits,
     hostname: (image && options?.hostname) ?? hostnameOf(container, within),
     role: roleOfTask(task),
     team: request.team,

@@ -24,16 +24,18 @@ import type {
   AttachRequest,
   InterfaceRequest,
   Network,
+  NetworkLimits,
   PortMapping,
   RecoveredInterface,
 } from '../network.js';
 import { isToolError, runNetworkTool } from '../network-tool.js';
 import { BridgeMonitor, type BridgeMonitorOptions, listPublishedPorts } from './bridge-monitor.js';
 import { type BridgeAttachmentPlan, parseBridgeAttachmentPlan } from './bridge-plan.js';
-import { connectContainerToBridge, deleteVethPair } from './connect.js';
+import { connectContainerToBridge, disconnectContainer } from './connect.js';
 import { diagnoseBridge } from './diagnose-bridge.js';
 import { portKey } from './nat-rules.js';
 import { countDroppedPackets, countHandshakes, requirePrivateRuleSupport } from './private-rules.js';
+import { withCeilings } from './shaping.js';
 
 /** Allowed prefix lengths. Smaller subnets fit no container, and larger ones are not private. */
 const PREFIX_LENGTHS = { min: 8, max: 29 } as const;
@@ -41,6 +43,8 @@ const PREFIX_LENGTHS = { min: 8, max: 29 } as const;
 export interface BridgeNetworkOptions extends Omit<BridgeMonitorOptions, 'subnet'> {
   /** The subnet in CIDR notation, such as "10.1.2.0/22". If undefined, one is chosen and persisted. */
   readonly subnet?: string | undefined;
+  /** The highest rates of each new container. */
+  readonly ceilings?: NetworkLimits | undefined;
 }
 
 /**
@@ -61,12 +65,13 @@ function checkSubnet(text: string): Subnet {
 class BridgeNetwork implements Network {
   readonly name = 'bridge';
   readonly supportsPrivatePorts: boolean;
+  readonly supportsLimits = true;
   readonly #plans = new Map<string, BridgeAttachmentPlan>();
   #lastAddress = 0;
   #supportCheck: Promise<void> | undefined;
   #opening: Promise<BridgeMonitor> | undefined;
 
-  constructor(private readonly options: BridgeMonitorOptions) {
+  constructor(private readonly options: BridgeMonitorOptions & Pick<BridgeNetworkOptions, 'ceilings'>) {
     options.scopes?.onChange(async () => (await this.#opening)?.nat.refresh());
     const { privatePorts } = options;
     this.supportsPrivatePorts = privatePorts !== undefined;
@@ -103,6 +108,7 @@ class BridgeNetwork implements Network {
   async plan({
     containerId,
     info,
+    limits,
     portMappings,
     privatePorts,
     role,
@@ -120,6 +126,7 @@ class BridgeNetwork implements Network {
       role,
       scopes,
       privatePorts,
+      limits: withCeilings(limits, this.options.ceilings),
     };
     this.#plans.set(containerId, plan);
     return plan;
@@ -155,7 +162,7 @@ class BridgeNetwork implements Network {
     if (own === undefined) return;
     const { nat } = await this.#open();
     const ports = listPublishedPorts(own);
-    await allOf([deleteVethPair(own.link), nat.withdraw(ports)]);
+    await allOf([disconnectContainer(own), nat.withdraw(ports)]);
     this.#plans.delete(containerId);
     // Republish ports that another container also has: after a restart, it is unknown which published last.
     const others = [...this.#plans.values()].flatMap(listPublishedPorts);

@@ -1,7 +1,7 @@
 /** A container's allocation on the bridge, which is persisted before anything is created. */
 
 import { ipv4ToNumber, isIpv4, parseSubnet, subnetContains } from '../../../base/subnet.js';
-import type { PortMapping, TaskPrivatePorts } from '../network.js';
+import type { NetworkLimits, PortMapping, TaskPrivatePorts } from '../network.js';
 
 export interface BridgeAttachmentPlan {
   /** Name of the host end of the veth pair. */
@@ -15,6 +15,8 @@ export interface BridgeAttachmentPlan {
   /** The keys of the container's scopes. Its own named scope comes first, and the default scope last. */
   readonly scopes?: readonly string[] | undefined;
   readonly privatePorts?: TaskPrivatePorts | undefined;
+  /** The task's limits, lowered to the agent's ceilings. Undefined if neither direction is limited. */
+  readonly limits?: NetworkLimits | undefined;
 }
 
 /**
@@ -26,9 +28,10 @@ export function hardwareAddressFor(address: string): string {
 
 /** Parses a stored plan. Returns undefined if it is not a valid bridge plan. */
 export function parseBridgeAttachmentPlan(plan: unknown): BridgeAttachmentPlan | undefined {
-  const { link, address, subnet, ports, role, scopes, privatePorts } = (plan ?? {}) as Partial<BridgeAttachmentPlan>;
+  const { link, address, subnet, ports, role, scopes, privatePorts, limits } = (plan ??
+    {}) as Partial<BridgeAttachmentPlan>;
   if (typeof link !== 'string' || typeof address !== 'string' || typeof subnet !== 'string') return undefined;
   const range = parseSubnet(subnet);
   if (range === undefined || !isIpv4(address) || !subnetContains(range, ipv4ToNumber(address))) return undefined;
-  return Array.isArray(ports) ? { link, address, subnet, ports, role, scopes, privatePorts } : undefined;
+  return Array.isArray(ports) ? { link, address, subnet, ports, role, scopes, privatePorts, limits } : undefined;
 }

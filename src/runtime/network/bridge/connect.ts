@@ -3,6 +3,7 @@ import type { AttachRequest } from '../network.js';
 import { isToolError, runNetworkTool } from '../network-tool.js';
 import { type BridgeAttachmentPlan, hardwareAddressFor } from './bridge-plan.js';
 import type { Bridge } from './open-bridge.js';
+import { ifbOf, shapeLink } from './shaping.js';
 
 /**
  * Runs `ip` on the host and then in the container's namespace. One shell does both, because forking the agent is
@@ -10,7 +11,7 @@ import type { Bridge } from './open-bridge.js';
  */
 const SCRIPT = `printf %s "$1" | ip -batch - && printf %s "$2" | nsenter --net="$3" ip -batch -`;
 
-/** Connects a container's network namespace to the bridge. Throws MesoError LAUNCH_FAILED. */
+/** Connects a container's network namespace to the bridge, and installs its limits. Throws MesoError LAUNCH_FAILED. */
 export async function connectContainerToBridge(
   bridge: Bridge,
   plan: BridgeAttachmentPlan,
@@ -32,10 +33,17 @@ export async function connectContainerToBridge(
   ];
   const texts = [outside, inside].map((lines) => `${lines.join('\n')}\n`);
   await runNetworkTool('sh', ['-c', SCRIPT, 'sh', ...texts, namespacePath]);
+  await shapeLink(plan);
 }
 
-/** Deletes the veth pair. Succeeds if a reboot or the removal of the namespace already did. */
-export async function deleteVethPair(link: string): Promise<void> {
+/** Deletes the veth pair and the `ifb` device. Succeeds if a reboot or the removal of the namespace already did. */
+export async function disconnectContainer(plan: BridgeAttachmentPlan): Promise<void> {
+  await deleteLink(plan.link);
+  const ifb = ifbOf(plan);
+  if (ifb !== undefined) await deleteLink(ifb);
+}
+
+async function deleteLink(link: string): Promise<void> {
   try {
     await runNetworkTool('ip', ['link', 'delete', link]);
   } catch (error) {

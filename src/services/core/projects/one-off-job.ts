@@ -65,6 +65,7 @@ export function buildOneOffJob(view: ServicesView, service: ServiceSpec, command
       ...{ env, secrets, files, fetch, sharedVolumes, networks, scope, taskKillGracePeriodSeconds },
       args: [...(entrypointArgs ?? []), ...command.args],
       reaches: workload.reaches,
+      rateLimits: workload.rateLimits,
       container: container && oneOffContainerOf(container, listOmittedPaths(service), entrypoint),
       constraints: workload.constraints.filter(isAgentOnlyConstraint),
       retries: 0,

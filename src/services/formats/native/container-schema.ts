@@ -1,5 +1,6 @@
 /** Schemas of the keys that describe a container in a native document. `document-schema.ts` combines them. Pure. */
 import { z } from 'zod';
+import { parseRateLimit, RATE_UNITS, type RateLimitName } from '../../../wire/rate-limits.js';
 import {
   count,
   flag,
@@ -25,6 +26,24 @@ const image = fields({
     'missing',
   ),
 });
+
+export const resourceLimitKeys = {
+  cpus: z.union([nonNegativeNumber, z.literal('unlimited')]).optional(),
+  mem: textIn(SIZE, 'size', 'unlimited').optional(),
+};
+
+const rate = (name: RateLimitName, title: string) =>
+  textIn({ parse: (written) => parseRateLimit(name, written) ?? 0 }, title, 'unlimited').optional();
+
+export const rateLimitKeys = {
+  net_out: rate('net_out', 'rate'),
+  net_in: rate('net_in', 'rate'),
+  disk_read: rate('disk_read', 'size'),
+  disk_write: rate('disk_write', 'size'),
+  disk_iops: z
+    .union([count.min(RATE_UNITS.disk_iops.min).max(RATE_UNITS.disk_iops.max), z.literal('unlimited')])
+    .optional(),
+};
 
 const buildSecret = fields({ from: nonEmptyText.optional(), env: nonEmptyText.optional() }).refine(
   (source) => Object.keys(source).length === 1,
@@ -200,11 +219,8 @@ export const containerKeys = {
   ),
   gpus: key(count, 'Sets the number of GPUs to reserve.', 0),
   limits: key(
-    fields({
-      cpus: z.union([nonNegativeNumber, z.literal('unlimited')]).optional(),
-      mem: textIn(SIZE, 'size', 'unlimited').optional(),
-    }),
-    'Lets the container use more CPU and memory than it has reserved, up to the limits in `{cpus, mem}`. Each limit is an amount or `unlimited`.',
+    fields({ ...resourceLimitKeys, ...rateLimitKeys }),
+    'Lets the container use more CPU and memory than it has reserved, up to the limits in `{cpus, mem}`. The keys `net_out`, `net_in`, `disk_read`, `disk_write` and `disk_iops` [limit its network and disk use](docs/apps/rate-limits.md) per second, as in `{net_out: 100Mbit, disk_write: 50M}`. A pod has these five keys at its top level. Each limit is an amount or `unlimited`.',
   ),
   env: key(
     mapSchema(z.union([text, fields({ secret: nonEmptyText })])),

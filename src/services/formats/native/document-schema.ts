@@ -20,6 +20,8 @@ import {
   imageCheck,
   imageKeys,
   type portEntry,
+  rateLimitKeys,
+  resourceLimitKeys,
   serverKeys,
   volume,
   volumeDataKeys,
@@ -266,8 +268,16 @@ const foreign = (of: keyof typeof foreignSchemas, product: string) =>
 /** Builds a `Refusals` entry that rejects every key of `shape` with `reason`. */
 const misplaced = (shape: object, reason: string): Refusals => ({ [Object.keys(shape).join(' ')]: reason });
 
+const podContainerLimits = key(
+  fields(
+    resourceLimitKeys,
+    misplaced(rateLimitKeys, 'this limit applies to the whole pod: move it to "limits" at the top level'),
+  ),
+  'Lets the container use more CPU and memory than it has reserved, up to the limits in `{cpus, mem}`. Each limit is an amount or `unlimited`.',
+);
+
 const podContainer = fields(
-  { ...containerKeys, ...serverKeys },
+  { ...containerKeys, limits: podContainerLimits, ...serverKeys },
   {
     ...POD_CONTAINER_REFUSALS,
     ...misplaced(
@@ -319,6 +329,13 @@ const podShape = {
     .describe(
       "Defines the pod's containers, as a map from names to containers. All containers of an instance run on one agent and share a network.",
     ),
+  limits: key(
+    fields(
+      rateLimitKeys,
+      misplaced(resourceLimitKeys, 'this limit belongs to a container: move it into an entry of "containers"'),
+    ),
+    "[Limits the network and disk use](docs/apps/rate-limits.md) of all of the pod's containers together, per second. The keys are `net_out`, `net_in`, `disk_read`, `disk_write` and `disk_iops`.",
+  ),
   ...serviceKeys,
   marathon: foreign('pod', 'Marathon'),
 };

@@ -17,6 +17,7 @@ const NATIVE_KEYS: ReadonlyMap<string | number, string> = new Map(
     shell: 'cmd',
     environment: 'env',
     resourceLimits: 'limits',
+    rateLimits: 'limits',
     artifacts: 'fetch',
     uri: 'url',
     networks: 'network',

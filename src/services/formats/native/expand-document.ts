@@ -2,6 +2,7 @@
 
 import { withoutUndefined } from '../../../base/json-object.js';
 import { defaultTeamNetwork } from '../../../security/rules/team-policy.js';
+import { parseRateLimit, RATE_LIMIT_NAMES, type RateLimits } from '../../../wire/rate-limits.js';
 import { jobIdOfName } from '../../spec/app-id.js';
 import type { AppSpec } from '../../spec/app-spec.js';
 import { isSingleInstance } from '../../spec/app-traits.js';
@@ -192,6 +193,7 @@ export function expandJob(job: JobDocument, builder: DraftBuilder): JobDraft {
     ...{ role, scope, priority, array, maxFailures: job.max_failures, nodes, preemptible, output, error },
     docker: image && { image: image.name, forcePullImage: image.pull === 'always', privileged, parameters: [] },
     reaches: reachesOf(job),
+    rateLimits: expandRateLimits(job),
     containerType: foreign.docker && 'DOCKER',
     pullSecret: image?.pull_secret,
     networks: networksOf(job, [], foreign, builder).own,
@@ -255,6 +257,7 @@ function expandService(service: AppDocument | PodDocument, isPinned: boolean, bu
   };
   return {
     ...{ role, labels, priority, restart },
+    rateLimits: expandRateLimits(service),
     requestCheck: service.request_check === false ? service.request_check : undefined,
     routes: itemsOf(routes, ['routes']).map(([one, at]) =>
       builder.from(at, typeof one === 'string' ? { url: one } : one),
@@ -291,6 +294,14 @@ function expandResources({ cpus, disk, gpus, limits = {}, mem }: ContainerKeys) 
     gpus: gpus ?? DEFAULT_RESOURCES.gpus,
     ...compact({ resourceLimits: compact({ cpus: limits.cpus, mem: memLimit }) }),
   };
+}
+
+function expandRateLimits({ limits = {} }: NativeDocument): RateLimits | undefined {
+  const rates = RATE_LIMIT_NAMES.map(
+    (name) => [name, parseRateLimit(name, String(limits[name] ?? 'unlimited'))] as const,
+  );
+  const given = rates.filter(([, rate]) => rate !== undefined);
+  return given.length === 0 ? undefined : Object.fromEntries(given);
 }
 
 /**

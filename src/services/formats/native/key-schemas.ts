@@ -23,7 +23,7 @@ export function key<Schema extends z.ZodType>(
 }
 
 /** Text that `parse` accepts, or else the word `alternative`. */
-export function textIn({ parse }: Unit, title: string, alternative?: string) {
+export function textIn({ parse }: Pick<Unit, 'parse'>, title: string, alternative?: string) {
   return text
     .superRefine((written, context) => {
       const value = written === alternative ? 0 : parse(written);

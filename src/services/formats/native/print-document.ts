@@ -1,6 +1,7 @@
 /** Prints a stored definition as the shortest native document with the same meaning. It loads no schemas, so commands that only read stay fast. Pure. */
 import { mapValues } from '../../../base/map-values.js';
 import { workloadName } from '../../../base/text/format.js';
+import { formatRateLimits } from '../../../wire/rate-limits.js';
 import { DEFAULT_ROLE } from '../../../wire/validation/roles.js';
 import type { AppSpec } from '../../spec/app-spec.js';
 import {
@@ -146,6 +147,7 @@ function printPod(spec: AppSpec, pod: PodSpec): PodDocument {
     ...printOwners(spec),
     instances,
     containers: Object.fromEntries(parts.map(({ keys, name }) => [name, keys])),
+    limits: printRateLimits(spec),
     network,
     ...placement,
     ...service,
@@ -177,7 +179,7 @@ function printPodContainer(
   mounts: Pick<ContainerKeys, 'volumes'> & { others: unknown },
 ) {
   const { check, endpoints, exec, files, healthCheck, image, labels, lifecycle, linuxInfo, name, user } = own;
-  const asApp = containerAsApp({ ...spec, files: undefined }, own);
+  const asApp = containerAsApp({ ...spec, files: undefined, rateLimits: undefined }, own);
   const hasEntrypoint = exec?.overrideEntrypoint === true && image !== undefined;
   const hasMesosArgs = image !== undefined && !hasEntrypoint && asApp.args !== undefined;
   const { process, resources } = printContainer({
@@ -376,13 +378,17 @@ function printContainer(spec: Workload & Pick<AppSpec, 'tty'>, pullSecret?: stri
       mem: formatUnlessDefault(SIZE, spec.mem, DEFAULT_RESOURCES.mem),
       disk: formatUnlessDefault(SIZE, spec.disk, DEFAULT_RESOURCES.disk),
       gpus: spec.gpus || undefined,
-      limits: compact({ cpus, mem: typeof mem === 'number' ? SIZE.format(mem) : mem }),
+      limits: compact({ cpus, mem: typeof mem === 'number' ? SIZE.format(mem) : mem, ...printRateLimits(spec) }),
       grace: formatUnlessDefault(DURATION, spec.taskKillGracePeriodSeconds),
       env: spec.env,
       files: spec.files,
       fetch: downloads,
     },
   };
+}
+
+function printRateLimits({ rateLimits }: Workload) {
+  return compact({ ...formatRateLimits(rateLimits), disk_iops: rateLimits?.disk_iops });
 }
 
 /** Converts Docker parameters to native keys where that is lossless, and returns the remaining parameters unchanged. */

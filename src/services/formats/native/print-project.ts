@@ -53,7 +53,7 @@ function printService(service: ServiceSpec, project: ProjectSpec): ServiceDocume
   const unpinned = new Map(Array.from(pinnedSecretsOf(project), ([plain, pinned]) => [pinned, plain]));
   const own = withSecretsRenamed(keys, unpinned) as ServiceDocument;
   // Make the network of an unscoped service explicit: its default may be `host`, but in a project it would be `bridge`.
-  if (scope === undefined && joinsScope(own)) own.network ??= defaultNetworkOf([keys as AppDocument], undefined);
+  if (scope === undefined && joinsScope(own)) own.network ??= defaultNetworkOf([keys], undefined);
   const printed = {
     ...own,
     ports:

@@ -7,6 +7,7 @@ import { assertPresent } from '../../../base/assert.js';
 import { RemainingOffer } from '../../../client/remaining-offer.js';
 import { toMilli } from '../../../offers/resources/resource-value.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
+import { rateLimitLabels } from '../../../wire/rate-limits.js';
 import {
   formatContainerTaskId,
   formatPodExecutorId,
@@ -58,6 +59,7 @@ export function buildLaunchGroup(order: TaskBuildInput, pod: PodSpec): mesos.Off
 function executorOf({ name, order, pod, ports, remaining }: Group): mesos.ExecutorInfo {
   const { spec } = order.demand;
   const container = buildContainerInfo(spec, { taskId: order.waiting.taskId, ports, hasEngine: false });
+  const labels = [...rateLimitLabels(spec.rateLimits, spec.labels), ...(toMesosLabels(spec.labels).labels ?? [])];
   return {
     type: 'DEFAULT',
     executor_id: { value: formatPodExecutorId(name) },
@@ -66,7 +68,7 @@ function executorOf({ name, order, pod, ports, remaining }: Group): mesos.Execut
       ...order.resources.filter((resource) => resource.name === 'ports' || isVolume(resource)),
     ],
     ...(container === undefined ? {} : { container }),
-    ...(Object.keys(spec.labels).length === 0 ? {} : { labels: toMesosLabels(spec.labels) }),
+    ...(labels.length === 0 ? {} : { labels: { labels } }),
   };
 }
 

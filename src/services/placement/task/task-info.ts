@@ -3,6 +3,7 @@
 import type { Random } from '../../../base/random.js';
 import { buildAwaitedPortsLabels } from '../../../wire/awaited-ports.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
+import { rateLimitLabels } from '../../../wire/rate-limits.js';
 import {
   TASK_PRIVATE_PORTS_LABEL,
   TASK_REACHES_LABEL,
@@ -87,6 +88,7 @@ export function buildTaskInfo(order: TaskBuildInput): mesos.TaskInfo {
     if (container !== undefined) info.container = container;
   } else info.executor = executorOf(spec, taskId, command, container);
   const labels = [
+    ...rateLimitLabels(spec.rateLimits, spec.labels),
     ...withClaimLabels(toMesosLabels(spec.labels).labels ?? [], traits),
     ...image.labels,
     ...buildFileModeLabels(spec.files),
@@ -142,14 +144,14 @@ function usesCommandExecutor({ executor }: Pick<TaskTemplate, 'executor'>): bool
 
 /** Builds the ExecutorInfo of a custom executor, a program among the task's files. */
 function executorOf(
-  { args = [], cmd = args.join(' '), executor, files }: TaskTemplate,
+  { args = [], cmd = args.join(' '), executor, files, rateLimits }: TaskTemplate,
   taskId: string,
   command: mesos.CommandInfo,
   container: mesos.ContainerInfo | undefined,
 ): mesos.ExecutorInfo {
   const path = `'${executor.replaceAll("'", `'\\''`)}'`;
   const { arguments: _, ...others } = command;
-  const labels = buildFileModeLabels(files);
+  const labels = [...rateLimitLabels(rateLimits, {}), ...buildFileModeLabels(files)];
   return {
     executor_id: { value: executorIdOf({ executor }, taskId) },
     command: { ...others, shell: true, value: `chmod ug+rx ${path} && exec ${path} ${cmd}` },

@@ -19,6 +19,7 @@ import { validateResourceLimits } from '../rules/app-rules.js';
 import { validateBatchSettings, validateJobDependencies } from '../rules/batch-rules.js';
 import { isConstraintValueMissing, validateConstraint } from '../rules/constraint-rules.js';
 import { validateNetworks } from '../rules/network-rules.js';
+import { validateRateLimits } from '../rules/rate-limit-rules.js';
 import { validateJobSecretsAndFiles } from '../rules/secret-rules.js';
 import { validateJobSharedVolumes } from '../rules/shared-volume-rules.js';
 import { validateRunPaths } from '../run-command.js';
@@ -127,6 +128,7 @@ function* validateJob(run: RunDraft, spec: JobSpec): Iterable<FieldError> {
     ...validateBatchSettings(spec.run),
     ...validateRunPaths(spec.run),
     ...validateResourceLimits(spec.run),
+    ...validateRateLimits(spec.run),
   ])
     yield { ...error, at: ['run', ...error.at] };
   for (const [i, constraint] of (run.placement?.constraints ?? []).entries()) {

@@ -17,6 +17,7 @@ import {
   validateReadinessChecks,
   validateTaskCheck,
 } from './network-rules.js';
+import { validateRateLimits } from './rate-limit-rules.js';
 import { validateResidentApp } from './resident-rules.js';
 import { validateSingleWriter } from './single-writer-rules.js';
 
@@ -32,6 +33,7 @@ export function validateApp(spec: AppSpec, roles: readonly string[]): readonly F
     ...validateAutoscale(app),
     ...validateCommand(app),
     ...validateResourceLimits(app),
+    ...validateRateLimits(app),
     ...validateRoles(app, roles),
     ...validateEnvironment(app),
     ...validateStrategies(app),

@@ -20,6 +20,7 @@ const IN_POD: Readonly<Record<string, FieldPath>> = {
   role: ['role'],
   env: ['environment'],
   networks: ['networks'],
+  rateLimits: ['rateLimits'],
   dependencies: ['dependencies'],
   instances: ['scaling', 'instances'],
   constraints: ['scheduling', 'placement', 'constraints'],

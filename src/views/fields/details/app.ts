@@ -38,6 +38,7 @@ import {
   mountSection,
   workloadGraceField,
   workloadPlacementFields,
+  workloadRateLimitsField,
   workloadResourcesText,
   workloadUsedText,
 } from './workload.js';
@@ -113,6 +114,7 @@ function definitionFields(report: AppReport): readonly FieldEntry[] {
     ...buildImageDetailFields(spec, report.imageDigests),
     workloadGraceField(spec),
     ['Per instance', workloadResourcesText(spec)],
+    workloadRateLimitsField(spec),
     ['Using', workloadUsedText(report.used)],
     ['Volumes', formatVolumeSizes(report)],
     ['Addresses', codeSpan(addresses.join(', '))],

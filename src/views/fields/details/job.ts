@@ -26,6 +26,7 @@ import {
   mountSection,
   workloadGraceField,
   workloadPlacementFields,
+  workloadRateLimitsField,
   workloadResourcesText,
   workloadUsedText,
 } from './workload.js';
@@ -55,6 +56,7 @@ export function jobDetails(
       ...buildImageDetailFields(spec, imageDigests),
       workloadGraceField(run),
       ['Resources', workloadResourcesText(run)],
+      workloadRateLimitsField(run),
       ['Using', workloadUsedText(used)],
       ['CPU time', usage && `${formatElapsedMs(1000 * usage.cpuSeconds)}${highest}`],
       [

@@ -8,13 +8,21 @@ import type { AppSpec, AppVolume } from '../../../services/spec/app-spec.js';
 import { effectiveKillGraceSeconds } from '../../../services/spec/app-traits.js';
 import { csiOptionsOf } from '../../../services/spec/csi-volume.js';
 import { type SpecWithSecrets, secretSourceOf } from '../../../services/spec/secrets/secret-references.js';
+import { formatRateLimits } from '../../../wire/rate-limits.js';
 import { codeSpan, type DetailSection, type FieldEntry, linkSpan, tableSection } from './details.js';
 
 type Workload = SpecWithSecrets &
-  Pick<AppSpec, 'constraints' | 'cpus' | 'gpus' | 'mem' | 'reaches' | 'role' | 'scope' | 'sharedVolumes'>;
+  Pick<
+    AppSpec,
+    'constraints' | 'cpus' | 'gpus' | 'mem' | 'rateLimits' | 'reaches' | 'role' | 'scope' | 'sharedVolumes'
+  >;
 
 export function workloadResourcesText({ cpus, gpus, mem }: Workload): string {
   return `${formatScalar(cpus)} cpus, ${formatMegabytes(mem)} memory${gpus > 0 ? `, ${formatCountWithNoun(gpus, 'gpu')}` : ''}`;
+}
+
+export function workloadRateLimitsField({ rateLimits }: Workload): FieldEntry {
+  return ['Rate limits', codeSpan(formatKeys(formatRateLimits(rateLimits)).join(', '))];
 }
 
 export function workloadPlacementFields({ constraints, reaches, role, scope }: Workload): readonly FieldEntry[] {

@@ -60,10 +60,15 @@ struct ImageSpec {
   static ImageSpec from_json(const Json& json);
 };
 
-/// Lets the container use more CPU and memory than it has reserved, up to the limits in `{cpus, mem}`. Each limit is an amount or `unlimited`.
+/// Lets the container use more CPU and memory than it has reserved, up to the limits in `{cpus, mem}`. The keys `net_out`, `net_in`, `disk_read`, `disk_write` and `disk_iops` limit its network and disk use per second, as in `{net_out: 100Mbit, disk_write: 50M}`. A pod has these five keys at its top level. Each limit is an amount or `unlimited`.
 struct LimitsSpec {
   Box<std::variant<double, std::string>> cpus{};
   std::optional<std::string> mem{};
+  std::optional<std::string> net_out{};
+  std::optional<std::string> net_in{};
+  std::optional<std::string> disk_read{};
+  std::optional<std::string> disk_write{};
+  Box<std::variant<std::int64_t, std::string>> disk_iops{};
   Json extra{};  ///< The fields that this release does not know.
   [[nodiscard]] Json to_json() const;
   static LimitsSpec from_json(const Json& json);
@@ -326,7 +331,7 @@ struct AppDocument {
   std::optional<std::string> disk{};
   /// Sets the number of GPUs to reserve. The default is `0`.
   std::optional<std::int64_t> gpus{};
-  /// Lets the container use more CPU and memory than it has reserved, up to the limits in `{cpus, mem}`. Each limit is an amount or `unlimited`.
+  /// Lets the container use more CPU and memory than it has reserved, up to the limits in `{cpus, mem}`. The keys `net_out`, `net_in`, `disk_read`, `disk_write` and `disk_iops` limit its network and disk use per second, as in `{net_out: 100Mbit, disk_write: 50M}`. A pod has these five keys at its top level. Each limit is an amount or `unlimited`.
   Box<LimitsSpec> limits{};
   /// Sets the program's environment variables. Each value is either text, or `{secret: NAME}` to use the value of a secret.
   Box<std::map<std::string, std::variant<std::string, EnvSpec>>> env{};
@@ -454,7 +459,7 @@ struct JobDocument {
   std::optional<std::string> disk{};
   /// Sets the number of GPUs to reserve. The default is `0`.
   std::optional<std::int64_t> gpus{};
-  /// Lets the container use more CPU and memory than it has reserved, up to the limits in `{cpus, mem}`. Each limit is an amount or `unlimited`.
+  /// Lets the container use more CPU and memory than it has reserved, up to the limits in `{cpus, mem}`. The keys `net_out`, `net_in`, `disk_read`, `disk_write` and `disk_iops` limit its network and disk use per second, as in `{net_out: 100Mbit, disk_write: 50M}`. A pod has these five keys at its top level. Each limit is an amount or `unlimited`.
   Box<LimitsSpec> limits{};
   /// Sets the program's environment variables. Each value is either text, or `{secret: NAME}` to use the value of a secret.
   Box<std::map<std::string, std::variant<std::string, EnvSpec>>> env{};
@@ -600,6 +605,8 @@ struct PodDocument {
   std::optional<Json> marathon{};
   /// By default, mesoctl watches for failed requests to the app through an ingress. If too many requests fail, mesoctl reports a problem, and can treat a deployment as failed. Set this key to `false` to turn off both checks. The default is `true`.
   std::optional<bool> request_check{};
+  /// Limits the network and disk use of all of the pod's containers together, per second. The keys are `net_out`, `net_in`, `disk_read`, `disk_write` and `disk_iops`.
+  Box<LimitsSpec> limits{};
   Json extra{};  ///< The fields that this release does not know.
   [[nodiscard]] Json to_json() const;
   static PodDocument from_json(const Json& json);
@@ -646,7 +653,7 @@ struct ProjectServiceSpec {
   std::optional<std::string> disk{};
   /// Sets the number of GPUs to reserve. The default is `0`.
   std::optional<std::int64_t> gpus{};
-  /// Lets the container use more CPU and memory than it has reserved, up to the limits in `{cpus, mem}`. Each limit is an amount or `unlimited`.
+  /// Lets the container use more CPU and memory than it has reserved, up to the limits in `{cpus, mem}`. The keys `net_out`, `net_in`, `disk_read`, `disk_write` and `disk_iops` limit its network and disk use per second, as in `{net_out: 100Mbit, disk_write: 50M}`. A pod has these five keys at its top level. Each limit is an amount or `unlimited`.
   Box<LimitsSpec> limits{};
   /// Sets the program's environment variables. Each value is either text, or `{secret: NAME}` to use the value of a secret.
   Box<std::map<std::string, std::variant<std::string, EnvSpec>>> env{};

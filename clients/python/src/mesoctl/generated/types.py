@@ -40,9 +40,14 @@ class ImageSpec(TypedDict):
     """With `missing`, mesoctl looks up the digest of the tag once and keeps using that digest. With `always`, mesoctl looks up the tag again at each deployment. For a job outside a project, `always` looks up the tag at each run. The default is `missing`."""
 
 class LimitsSpec(TypedDict):
-    """Lets the container use more CPU and memory than it has reserved, up to the limits in `{cpus, mem}`. Each limit is an amount or `unlimited`."""
+    """Lets the container use more CPU and memory than it has reserved, up to the limits in `{cpus, mem}`. The keys `net_out`, `net_in`, `disk_read`, `disk_write` and `disk_iops` limit its network and disk use per second, as in `{net_out: 100Mbit, disk_write: 50M}`. A pod has these five keys at its top level. Each limit is an amount or `unlimited`."""
     cpus: NotRequired[float | Literal["unlimited"]]
     mem: NotRequired[str]
+    net_out: NotRequired[str]
+    net_in: NotRequired[str]
+    disk_read: NotRequired[str]
+    disk_write: NotRequired[str]
+    disk_iops: NotRequired[int | Literal["unlimited"]]
 
 class EnvSpec(TypedDict):
     """Sets the program's environment variables. Each value is either text, or `{secret: NAME}` to use the value of a secret."""
@@ -246,7 +251,7 @@ class AppDocument(TypedDict):
     gpus: NotRequired[int]
     """Sets the number of GPUs to reserve. The default is `0`."""
     limits: NotRequired[LimitsSpec]
-    """Lets the container use more CPU and memory than it has reserved, up to the limits in `{cpus, mem}`. Each limit is an amount or `unlimited`."""
+    """Lets the container use more CPU and memory than it has reserved, up to the limits in `{cpus, mem}`. The keys `net_out`, `net_in`, `disk_read`, `disk_write` and `disk_iops` limit its network and disk use per second, as in `{net_out: 100Mbit, disk_write: 50M}`. A pod has these five keys at its top level. Each limit is an amount or `unlimited`."""
     env: NotRequired[Mapping[str, str | EnvSpec]]
     """Sets the program's environment variables. Each value is either text, or `{secret: NAME}` to use the value of a secret."""
     files: NotRequired[Mapping[str, FileSpec]]
@@ -366,7 +371,7 @@ class JobDocument(TypedDict):
     gpus: NotRequired[int]
     """Sets the number of GPUs to reserve. The default is `0`."""
     limits: NotRequired[LimitsSpec]
-    """Lets the container use more CPU and memory than it has reserved, up to the limits in `{cpus, mem}`. Each limit is an amount or `unlimited`."""
+    """Lets the container use more CPU and memory than it has reserved, up to the limits in `{cpus, mem}`. The keys `net_out`, `net_in`, `disk_read`, `disk_write` and `disk_iops` limit its network and disk use per second, as in `{net_out: 100Mbit, disk_write: 50M}`. A pod has these five keys at its top level. Each limit is an amount or `unlimited`."""
     env: NotRequired[Mapping[str, str | EnvSpec]]
     """Sets the program's environment variables. Each value is either text, or `{secret: NAME}` to use the value of a secret."""
     files: NotRequired[Mapping[str, FileSpec]]
@@ -489,6 +494,8 @@ class PodDocument(TypedDict):
     """Sets the priority, from 1 to 100. When several workloads of one role are waiting for resources, the workload with the highest priority starts first. The default is `50`."""
     containers: Mapping[str, ContainerSpec]
     """Defines the pod's containers, as a map from names to containers. All containers of an instance run on one agent and share a network."""
+    limits: NotRequired[LimitsSpec]
+    """Limits the network and disk use of all of the pod's containers together, per second. The keys are `net_out`, `net_in`, `disk_read`, `disk_write` and `disk_iops`."""
     instances: NotRequired[int | Literal["all"] | InstancesSpec]
     """Sets the number of instances. Write `all` to run one instance on each agent, or `{min, max, cpu}` to autoscale. If you omit this key, an existing app keeps its current setting, and a new app has one instance."""
     routes: NotRequired[list[str | RouteSpec]]
@@ -546,7 +553,7 @@ class ProjectServiceSpec(TypedDict):
     gpus: NotRequired[int]
     """Sets the number of GPUs to reserve. The default is `0`."""
     limits: NotRequired[LimitsSpec]
-    """Lets the container use more CPU and memory than it has reserved, up to the limits in `{cpus, mem}`. Each limit is an amount or `unlimited`."""
+    """Lets the container use more CPU and memory than it has reserved, up to the limits in `{cpus, mem}`. The keys `net_out`, `net_in`, `disk_read`, `disk_write` and `disk_iops` limit its network and disk use per second, as in `{net_out: 100Mbit, disk_write: 50M}`. A pod has these five keys at its top level. Each limit is an amount or `unlimited`."""
     env: NotRequired[Mapping[str, str | EnvSpec]]
     """Sets the program's environment variables. Each value is either text, or `{secret: NAME}` to use the value of a secret."""
     files: NotRequired[Mapping[str, FileSpec]]
@@ -1717,7 +1724,7 @@ class RunDocument(TypedDict):
     gpus: NotRequired[int]
     """Sets the number of GPUs to reserve. The default is `0`."""
     limits: NotRequired[LimitsSpec]
-    """Lets the container use more CPU and memory than it has reserved, up to the limits in `{cpus, mem}`. Each limit is an amount or `unlimited`."""
+    """Lets the container use more CPU and memory than it has reserved, up to the limits in `{cpus, mem}`. The keys `net_out`, `net_in`, `disk_read`, `disk_write` and `disk_iops` limit its network and disk use per second, as in `{net_out: 100Mbit, disk_write: 50M}`. A pod has these five keys at its top level. Each limit is an amount or `unlimited`."""
     env: NotRequired[Mapping[str, str | EnvSpec]]
     """Sets the program's environment variables. Each value is either text, or `{secret: NAME}` to use the value of a secret."""
     files: NotRequired[Mapping[str, FileSpec]]

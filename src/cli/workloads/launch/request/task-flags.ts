@@ -189,6 +189,7 @@ interface TaskFlags extends ImageFlags, TaskSecretFlags {
   readonly disk?: string | undefined;
   readonly resources?: string | undefined;
   readonly gpus?: number | undefined;
+  readonly 'rate-limit'?: readonly string[] | undefined;
   readonly revocable?: boolean | undefined;
   readonly interactive?: boolean | undefined;
   readonly env?: readonly string[] | undefined;
@@ -236,6 +237,7 @@ export async function loadTaskInputFromFlags(
     disk,
     resources,
     gpus: flags.gpus,
+    rateLimits: flags['rate-limit'],
     where: flags.where,
     useRevocable: flags.revocable,
     env: lastOfEach([...variables, ...(env ?? [])]),

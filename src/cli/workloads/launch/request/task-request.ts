@@ -66,6 +66,8 @@ export interface TaskRequestInput extends NetworkInput, ResourceInput, ProcessIn
    * Values of `--where`. `parseTaskRequest` ignores them, because tasks, apps and jobs each convert them differently.
    */
   readonly where?: readonly string[] | undefined;
+  /** Values of `--rate-limit`, which only apps and jobs have. */
+  readonly rateLimits?: readonly string[] | undefined;
   /** Whether to check the registry even if the agent has the image. */
   readonly mustPull?: boolean | undefined;
   /** Values of `--volume`; see `parseTaskVolume`. */

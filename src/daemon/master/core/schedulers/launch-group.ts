@@ -14,6 +14,7 @@ import type { AcceptCallContext } from './accept-scope.js';
 import { validateAgentSupport } from './docker-semantics.js';
 import { authorizeTask, recordExecutorIfNew, recordLaunchedTask, refuseForImages, refuseTask } from './launch.js';
 import { validateCsiPlugins } from './launch-csi.js';
+import { validateRateLimitLabels } from './launch-rate-limits.js';
 import { resolveLaunchSecrets } from './launch-secrets.js';
 import { teamOfLaunch, validateTeamPorts, withTeamDefaults, withTeamMemoryLimit } from './launch-teams.js';
 import { withRequestedUser } from './requested-user.js';
@@ -59,6 +60,7 @@ export function launchGroup(scope: AcceptCallContext, operation: mesos.Offer_Ope
     validateGroupLaunch(scope, tasks, executor) ??
     validateTeamPorts(scope, tasks, executor) ??
     validateCsiPlugins(scope, [executor, ...tasks.map(({ info }) => info)]) ??
+    tasks.map(({ info }) => validateRateLimitLabels(agent, info, executor)).find(Boolean) ??
     tasks.map((task) => validateAgentSupport(scope, task.info) ?? validateScopeLabel(agent, task.info)).find(Boolean);
   if (error !== undefined) {
     refuseAll(error);

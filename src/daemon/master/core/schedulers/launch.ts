@@ -29,6 +29,7 @@ import { validateLaunch } from '../validation/task.js';
 import type { AcceptCallContext } from './accept-scope.js';
 import { validateAgentSupport, withDefaultHostUser } from './docker-semantics.js';
 import { validateCsiPlugins } from './launch-csi.js';
+import { validateRateLimitLabels } from './launch-rate-limits.js';
 import { resolveLaunchSecrets } from './launch-secrets.js';
 import {
   authorizeTeamPolicy,
@@ -89,6 +90,7 @@ function launchTask(scope: AcceptCallContext, prepared: NormalizedTask): void {
     validateAgentSupport(scope, task) ??
     validateCsiPlugins(scope, [secretConsumerOf(task, task.executor)]) ??
     validateScopeLabel(agent, task) ??
+    validateRateLimitLabels(agent, task, task.executor) ??
     validateTeamPorts(scope, [prepared], task.executor);
   if (error !== undefined) {
     refuseTask(scope, task, 'REASON_TASK_INVALID', error);

@@ -8,6 +8,7 @@ import { buildTaskOrTaskGroup } from '../../../../../src/services/placement/task
 import type { AppSpec, TaskTemplate } from '../../../../../src/services/spec/app-spec.js';
 import { declaredPortsOf } from '../../../../../src/services/spec/app-traits.js';
 import type * as mesos from '../../../../../src/wire/gen/mesos.js';
+import { parseRateLimitLabels } from '../../../../../src/wire/rate-limits.js';
 import { errorsOf, expectFaithfulDocument, read } from './documents.js';
 
 const KINDS = ['app', 'pod', 'job'] as const;
@@ -45,6 +46,7 @@ const hosts = ({ spec }: Launch) =>
     spec.constraints.every((one) => agentMeetsConstraint(one, { host: value, attributes: [] })),
   );
 const constraints = ({ spec }: Launch) => spec.constraints;
+const RATES = { net_out: '100Mbit', net_in: '1Gbit', disk_read: '1G', disk_write: '1K', disk_iops: 500 };
 const PORTS = { ports: { http: 8000 } };
 
 const ROWS: readonly Row[] = [
@@ -70,6 +72,14 @@ const ROWS: readonly Row[] = [
     { cpus: 'unlimited', mem: '1G' },
     ({ task }) => task.limits,
     { cpus: { value: Infinity }, mem: { value: 1024 } },
+  ],
+  [
+    'limits',
+    RATES,
+    ({ owner, task }) => [owner, task].map(({ labels }) => parseRateLimitLabels(labels)),
+    Array(2).fill({ net_out: 12.5e6, net_in: 125e6, disk_read: 2 ** 30, disk_write: 1024, disk_iops: 500 }),
+    undefined,
+    { network: 'bridge' },
   ],
   ['env', { A: 1 }, (launch) => variable(launch, 'A')?.value, '1'],
   ['env', { A: { secret: 'db' } }, (launch) => variable(launch, 'A')?.secret?.reference?.name, 'db'],
@@ -221,7 +231,8 @@ const POD_LEVEL = new Set([...keysOf('pod'), 'scope', 'reaches', 'hostname', 'ho
 function documentOf(kind: Kind, keys: object): object {
   const entries = Object.entries({ name: 'w', image: 'web:1', ...keys });
   if (kind !== 'pod') return { kind, ...Object.fromEntries(entries) };
-  const part = (isShared: boolean) => Object.fromEntries(entries.filter(([key]) => POD_LEVEL.has(key) === isShared));
+  const isOfPod = ([key, value]: [string, unknown]) => (key === 'limits' ? value === RATES : POD_LEVEL.has(key));
+  const part = (isShared: boolean) => Object.fromEntries(entries.filter((entry) => isOfPod(entry) === isShared));
   return { kind, ...part(true), containers: { main: part(false) } };
 }
 

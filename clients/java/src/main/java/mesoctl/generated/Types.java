@@ -88,7 +88,7 @@ public final class Types {
     public ImageSpec pull(String value) { set("pull", value); return this; }
   }
 
-  /** Lets the container use more CPU and memory than it has reserved, up to the limits in <code>{cpus, mem}</code>. Each limit is an amount or <code>unlimited</code>. */
+  /** Lets the container use more CPU and memory than it has reserved, up to the limits in <code>{cpus, mem}</code>. The keys <code>net_out</code>, <code>net_in</code>, <code>disk_read</code>, <code>disk_write</code> and <code>disk_iops</code> limit its network and disk use per second, as in <code>{net_out: 100Mbit, disk_write: 50M}</code>. A pod has these five keys at its top level. Each limit is an amount or <code>unlimited</code>. */
   public static final class LimitsSpec extends JsonObject {
     public LimitsSpec() { }
     public LimitsSpec(ObjectNode json) { super(json); }
@@ -98,6 +98,18 @@ public final class Types {
     public LimitsSpec cpus(String value) { set("cpus", value); return this; }
     public String mem() { return readField("mem", STRING); }
     public LimitsSpec mem(String value) { set("mem", value); return this; }
+    public String netOut() { return readField("net_out", STRING); }
+    public LimitsSpec netOut(String value) { set("net_out", value); return this; }
+    public String netIn() { return readField("net_in", STRING); }
+    public LimitsSpec netIn(String value) { set("net_in", value); return this; }
+    public String diskRead() { return readField("disk_read", STRING); }
+    public LimitsSpec diskRead(String value) { set("disk_read", value); return this; }
+    public String diskWrite() { return readField("disk_write", STRING); }
+    public LimitsSpec diskWrite(String value) { set("disk_write", value); return this; }
+    public JsonNode diskIops() { return readField("disk_iops", NODE); }
+    public LimitsSpec diskIops(long value) { set("disk_iops", value); return this; }
+    /** Values: <code>unlimited</code>. */
+    public LimitsSpec diskIops(String value) { set("disk_iops", value); return this; }
   }
 
   /** Sets the program's environment variables. Each value is either text, or <code>{secret: NAME}</code> to use the value of a secret. */
@@ -547,9 +559,9 @@ public final class Types {
     public Long gpus() { return readField("gpus", LONG); }
     /** Sets the number of GPUs to reserve. The default is <code>0</code>. */
     public AppDocument gpus(long value) { set("gpus", value); return this; }
-    /** Lets the container use more CPU and memory than it has reserved, up to the limits in <code>{cpus, mem}</code>. Each limit is an amount or <code>unlimited</code>. */
+    /** Lets the container use more CPU and memory than it has reserved, up to the limits in <code>{cpus, mem}</code>. The keys <code>net_out</code>, <code>net_in</code>, <code>disk_read</code>, <code>disk_write</code> and <code>disk_iops</code> limit its network and disk use per second, as in <code>{net_out: 100Mbit, disk_write: 50M}</code>. A pod has these five keys at its top level. Each limit is an amount or <code>unlimited</code>. */
     public LimitsSpec limits() { return readField("limits", objectOf(LimitsSpec::new)); }
-    /** Lets the container use more CPU and memory than it has reserved, up to the limits in <code>{cpus, mem}</code>. Each limit is an amount or <code>unlimited</code>. */
+    /** Lets the container use more CPU and memory than it has reserved, up to the limits in <code>{cpus, mem}</code>. The keys <code>net_out</code>, <code>net_in</code>, <code>disk_read</code>, <code>disk_write</code> and <code>disk_iops</code> limit its network and disk use per second, as in <code>{net_out: 100Mbit, disk_write: 50M}</code>. A pod has these five keys at its top level. Each limit is an amount or <code>unlimited</code>. */
     public AppDocument limits(LimitsSpec value) { set("limits", value); return this; }
     /** Sets the program's environment variables. Each value is either text, or <code>{secret: NAME}</code> to use the value of a secret. */
     public Map<String, JsonNode> env() { return readField("env", mapOf(NODE)); }
@@ -863,9 +875,9 @@ public final class Types {
     public Long gpus() { return readField("gpus", LONG); }
     /** Sets the number of GPUs to reserve. The default is <code>0</code>. */
     public JobDocument gpus(long value) { set("gpus", value); return this; }
-    /** Lets the container use more CPU and memory than it has reserved, up to the limits in <code>{cpus, mem}</code>. Each limit is an amount or <code>unlimited</code>. */
+    /** Lets the container use more CPU and memory than it has reserved, up to the limits in <code>{cpus, mem}</code>. The keys <code>net_out</code>, <code>net_in</code>, <code>disk_read</code>, <code>disk_write</code> and <code>disk_iops</code> limit its network and disk use per second, as in <code>{net_out: 100Mbit, disk_write: 50M}</code>. A pod has these five keys at its top level. Each limit is an amount or <code>unlimited</code>. */
     public LimitsSpec limits() { return readField("limits", objectOf(LimitsSpec::new)); }
-    /** Lets the container use more CPU and memory than it has reserved, up to the limits in <code>{cpus, mem}</code>. Each limit is an amount or <code>unlimited</code>. */
+    /** Lets the container use more CPU and memory than it has reserved, up to the limits in <code>{cpus, mem}</code>. The keys <code>net_out</code>, <code>net_in</code>, <code>disk_read</code>, <code>disk_write</code> and <code>disk_iops</code> limit its network and disk use per second, as in <code>{net_out: 100Mbit, disk_write: 50M}</code>. A pod has these five keys at its top level. Each limit is an amount or <code>unlimited</code>. */
     public JobDocument limits(LimitsSpec value) { set("limits", value); return this; }
     /** Sets the program's environment variables. Each value is either text, or <code>{secret: NAME}</code> to use the value of a secret. */
     public Map<String, JsonNode> env() { return readField("env", mapOf(NODE)); }
@@ -1205,6 +1217,10 @@ public final class Types {
     public PodDocument containers(Map<String, ContainerSpec> value) { set("containers", value); return this; }
     /** Defines the pod's containers, as a map from names to containers. All containers of an instance run on one agent and share a network. */
     public PodDocument putContainers(String key, ContainerSpec value) { setEntry("containers", key, value); return this; }
+    /** Limits the network and disk use of all of the pod's containers together, per second. The keys are <code>net_out</code>, <code>net_in</code>, <code>disk_read</code>, <code>disk_write</code> and <code>disk_iops</code>. */
+    public LimitsSpec limits() { return readField("limits", objectOf(LimitsSpec::new)); }
+    /** Limits the network and disk use of all of the pod's containers together, per second. The keys are <code>net_out</code>, <code>net_in</code>, <code>disk_read</code>, <code>disk_write</code> and <code>disk_iops</code>. */
+    public PodDocument limits(LimitsSpec value) { set("limits", value); return this; }
     /** Sets the number of instances. Write <code>all</code> to run one instance on each agent, or <code>{min, max, cpu}</code> to autoscale. If you omit this key, an existing app keeps its current setting, and a new app has one instance. */
     public JsonNode instances() { return readField("instances", NODE); }
     /** Sets the number of instances. Write <code>all</code> to run one instance on each agent, or <code>{min, max, cpu}</code> to autoscale. If you omit this key, an existing app keeps its current setting, and a new app has one instance. */
@@ -1354,9 +1370,9 @@ public final class Types {
     public Long gpus() { return readField("gpus", LONG); }
     /** Sets the number of GPUs to reserve. The default is <code>0</code>. */
     public ProjectServiceSpec gpus(long value) { set("gpus", value); return this; }
-    /** Lets the container use more CPU and memory than it has reserved, up to the limits in <code>{cpus, mem}</code>. Each limit is an amount or <code>unlimited</code>. */
+    /** Lets the container use more CPU and memory than it has reserved, up to the limits in <code>{cpus, mem}</code>. The keys <code>net_out</code>, <code>net_in</code>, <code>disk_read</code>, <code>disk_write</code> and <code>disk_iops</code> limit its network and disk use per second, as in <code>{net_out: 100Mbit, disk_write: 50M}</code>. A pod has these five keys at its top level. Each limit is an amount or <code>unlimited</code>. */
     public LimitsSpec limits() { return readField("limits", objectOf(LimitsSpec::new)); }
-    /** Lets the container use more CPU and memory than it has reserved, up to the limits in <code>{cpus, mem}</code>. Each limit is an amount or <code>unlimited</code>. */
+    /** Lets the container use more CPU and memory than it has reserved, up to the limits in <code>{cpus, mem}</code>. The keys <code>net_out</code>, <code>net_in</code>, <code>disk_read</code>, <code>disk_write</code> and <code>disk_iops</code> limit its network and disk use per second, as in <code>{net_out: 100Mbit, disk_write: 50M}</code>. A pod has these five keys at its top level. Each limit is an amount or <code>unlimited</code>. */
     public ProjectServiceSpec limits(LimitsSpec value) { set("limits", value); return this; }
     /** Sets the program's environment variables. Each value is either text, or <code>{secret: NAME}</code> to use the value of a secret. */
     public Map<String, JsonNode> env() { return readField("env", mapOf(NODE)); }
