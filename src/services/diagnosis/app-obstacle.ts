@@ -483,7 +483,9 @@ function findProgress({ instances }: AppFacts): Obstacle | undefined {
     if (failures?.code === 'crash-loop') continue;
     const statuses = phase === 'starting' || phase === 'placed' ? [task, ...containers] : [];
     const message = statuses.find((status) => status?.state === 'TASK_STARTING' && status.message)?.message;
-    const advice = { text: 'Wait: the launch does not time out while the agent reports progress.' };
+    const advice = {
+      text: 'Wait, unless the agent names something to fix. A launch times out only if it makes no progress.',
+    };
     if (message !== undefined) return { code: 'starting', cause: `on ${place?.host}: ${message}`, advice };
   }
   return undefined;
