@@ -11,8 +11,9 @@ import { mountDisk } from './guest-disk.mjs';
 
 const { check, checkEqual, measureUntil, MIB, SLOW_MS } = checks;
 const ISOLATION = 'cgroups/cpu,cgroups/mem,cgroups/pids,cgroups/io,namespaces/pid,namespaces/mnt';
-const NULL_BLK = 'nr_devices=1 gb=1 memory_backed=1 irqmode=2 completion_nsec=20000000 hw_queue_depth=1'.split(' ');
-const WINDOW_MS = 3000;
+/** Each operation takes 50 ms, so that the time which the emulated CPU adds hardly matters. */
+const NULL_BLK = 'nr_devices=1 gb=1 memory_backed=1 irqmode=2 completion_nsec=50000000 hw_queue_depth=1'.split(' ');
+const WINDOW_MS = 5000;
 
 /** Returns MAJOR:MINOR of the device that holds a path. */
 function deviceOf(path) {
@@ -112,14 +113,14 @@ export function addDiskLimitCases(runner, master) {
     };
     const besideBusyTask = async (rateLimits, what, accept) => {
       const busy = await containers.launch(writers('busy', 8), { ...options, rateLimits });
-      await checks.until('the busy task writes', () => writesOf(busy) > 20, { deadlineMs: SLOW_MS });
+      await checks.until('the busy task writes', () => writesOf(busy) > 8, { deadlineMs: SLOW_MS });
       const measured = await measureUntil(what, rate, accept);
       await containers.destroy(busy);
       return measured;
     };
-    const alone = await measureUntil('the writer saturates the disk', rate, (value) => value >= 40);
+    const alone = await measureUntil('the writer saturates the disk', rate, (value) => value >= 15);
     const slowed = await besideBusyTask(undefined, 'the writer suffers', (value) => value < alone / 2);
-    const recovered = await besideBusyTask({ disk_iops: 5 }, 'the writer recovers', (value) => value >= 0.75 * alone);
+    const recovered = await besideBusyTask({ disk_iops: 2 }, 'the writer recovers', (value) => value >= 0.75 * alone);
     await containers.destroy(database);
     return `writes per second: ${alone} alone, ${slowed} beside the busy task, ${recovered} with its limit`;
   });
