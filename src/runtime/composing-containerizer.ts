@@ -4,6 +4,7 @@
  */
 import type { Duplex } from 'node:stream';
 import type { LabelledCause } from '../wire/failure-cause.js';
+import type { AbandonedWorkDir } from '../wire/gen/mesoctl-link.js';
 import type * as mesos from '../wire/gen/mesos.js';
 import type {
   ContainerCheckpoint,
@@ -58,6 +59,10 @@ export class ComposingContainerizer implements Containerizer {
 
   get gpus(): Containerizer['gpus'] {
     return this.#options.mesos.gpus;
+  }
+
+  async listAbandonedWorkDirs(): Promise<readonly AbandonedWorkDir[]> {
+    return (await this.#options.mesos.listAbandonedWorkDirs?.()) ?? [];
   }
 
   featuresFor(containerInfo: mesos.ContainerInfo | undefined): ContainerFeatures {

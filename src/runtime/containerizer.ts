@@ -9,6 +9,7 @@ import type { ConfinedTeam } from '../security/rules/team-policy.js';
 import type { Tmpfs } from '../wire/container-settings.js';
 import type { LabelledCause } from '../wire/failure-cause.js';
 import type { FileModes, FileOptions } from '../wire/file-modes.js';
+import type { AbandonedWorkDir } from '../wire/gen/mesoctl-link.js';
 import type * as mesos from '../wire/gen/mesos.js';
 import type { RateLimits } from '../wire/rate-limits.js';
 import type { ContainerizerName } from './containerizer-names.js';
@@ -360,6 +361,8 @@ export interface Containerizer {
   status(containerId: string): Promise<mesos.ContainerStatus | undefined>;
   /** Returns a known problem that affects a live container, if any. */
   diagnose?(containerId: string): Promise<LabelledCause | undefined>;
+  /** Lists the other work directories whose containers `recover` has left running, and that have no running agent. */
+  listAbandonedWorkDirs?(): Promise<readonly AbandonedWorkDir[]>;
   /** Stops monitoring the containers, which keep running. */
   close(): Promise<void>;
 }

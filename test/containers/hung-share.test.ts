@@ -8,14 +8,12 @@ import { mesoctl } from '../e2e/cli-process.js';
 import type { Json } from '../harness/api.mjs';
 import { type Cluster, startCluster } from '../harness/cluster.mjs';
 import { VolumePlugin } from '../harness/volume-plugin.js';
+import { withHungShare } from './hung-share.js';
 
 /** More than the threads that Node has for file systems. */
 const TASKS_PER_CASE = 5;
 /** More than the agent's slots for launches and for downloads. */
 const LARGE_CASES: Readonly<Record<string, number>> = { 'a host volume': 70, 'a file to fetch': 35 };
-/** Only the agent's mount namespace has the mount, and it ends when the agent's copy of the descriptor is closed. */
-const MOUNT =
-  'exec 9<>/dev/fuse && mount -n -i -c -t fuse -o fd=9,rootmode=40755,user_id=0,group_id=0,allow_other share "$0" && exec "$@"';
 
 const root = mkdtempSync(join(tmpdir(), 'mesoctl-hung-share-'));
 const share = join(root, 'share');
@@ -51,7 +49,7 @@ beforeAll(async () => {
   for (const name of ['share', 'healthy']) mkdirSync(join(root, name));
   writeFileSync(join(root, 'healthy/file'), 'fine\n');
   symlinkSync('share/data', join(root, 'link'));
-  const launcher = ['unshare', '--mount', 'sh', '-c', MOUNT, share];
+  const launcher = withHungShare(share);
   await plugin.listen(join(root, 'plugins/shares.sock'));
   const args = ['--containerizers=mesos,lxc', `--volume-driver-dirs=${root}/plugins`];
   const agent = { resources: 'cpus:16;mem:8192;disk:1024', args, launcher };

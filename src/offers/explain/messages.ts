@@ -4,6 +4,7 @@ import { formatCountWithNoun, formatElapsedMs, formatShare, shortId } from '../.
 import { sh } from '../../base/text/shell-word.js';
 import { isBuiltInFrameworkId } from '../../wire/app-reservations.js';
 import { describeFrameworkName } from '../../wire/framework-names.js';
+import { STUCK_AGENT_REMEDY } from '../../wire/launch-wait.js';
 import { formatAmounts, formatExactAmounts } from '../resources/amount-text.js';
 import { fromMilli } from '../resources/resource-value.js';
 import { Resources } from '../resources/resources.js';
@@ -93,6 +94,8 @@ export function formatReason(context: ReasonMessageContext): string {
     case 'MAINTENANCE':
       return `${agents} ${is} down for maintenance${named(context)}${untilText(detail, context)}`;
     case 'FULL':
+      if (detail.state === 'STUCK')
+        return `${agents} ${context.isSingle ? 'accepts' : 'accept'} no tasks, because ${best} is stuck`;
       return `${agents} ${context.isSingle ? 'accepts' : 'accept'} no tasks because of resource pressure: on ${best} ${detail.state}`;
     case 'INACTIVE':
       return `${agents} ${is} not active${named(context)}`;
@@ -195,6 +198,7 @@ export function recommendedStepFor(
       // There is no command to suggest, because the agent of a machine that is down has been removed.
       return step(`Bring ${best} up when its maintenance is over (STOP_MAINTENANCE).`);
     case 'FULL':
+      if (detail.state === 'STUCK') return step(STUCK_AGENT_REMEDY, ...onAgent);
       return step(
         `Free up the exhausted resource on ${best}, or kill the task that consumes it; offers resume automatically.`,
         ...onAgent,

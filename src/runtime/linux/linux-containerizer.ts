@@ -11,9 +11,11 @@ import { getErrorMessage, MesoError } from '../../base/error.js';
 import { withoutUndefined } from '../../base/json-object.js';
 import { deferred } from '../../base/system/deferred.js';
 import type { LabelledCause } from '../../wire/failure-cause.js';
+import type { AbandonedWorkDir } from '../../wire/gen/mesoctl-link.js';
 import type * as mesos from '../../wire/gen/mesos.js';
 import { isSystemContainer } from '../../wire/system-container.js';
 import { Cgroup } from '../cgroups/cgroup.js';
+import { type ForeignContainers, listAbandonedWorkDirs } from '../cgroups/foreign-containers.js';
 import { OomGroupKillSuspender } from '../cgroups/oom-groups.js';
 import { isShortOfPids } from '../cgroups/pids.js';
 import { findMemoryRecord } from '../cgroups/read-memory.js';
@@ -109,6 +111,7 @@ class RunningContainerizer implements LinuxContainerizer {
   readonly #preparation: LaunchPreparation;
   readonly #limitContext: LimitContext;
   readonly #outers: TaskGroupContainers;
+  #foreign: ForeignContainers = new Map();
 
   constructor(
     private readonly options: LinuxContainerizerOptions,
@@ -198,9 +201,13 @@ class RunningContainerizer implements LinuxContainerizer {
       ...this.#launching.keys(),
       ...checkpoints.map((c) => c.containerId),
     ]);
-    await destroyOrphans(known, this.machine, this.options);
+    this.#foreign = await destroyOrphans(known, this.machine, this.options);
     await this.#releaseOrphanedResources();
     return recovered;
+  }
+
+  listAbandonedWorkDirs(): Promise<readonly AbandonedWorkDir[]> {
+    return listAbandonedWorkDirs(this.#foreign);
   }
 
   async signal(containerId: string, signalNumber: number): Promise<void> {

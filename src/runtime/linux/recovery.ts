@@ -5,7 +5,7 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { getErrorMessage } from '../../base/error.js';
 import { Cgroup } from '../cgroups/cgroup.js';
-import { findForeignContainers } from '../cgroups/foreign-containers.js';
+import { type ForeignContainers, findForeignContainers } from '../cgroups/foreign-containers.js';
 import { findMemoryRecord } from '../cgroups/read-memory.js';
 import { type CgroupRoot, isContainerId } from '../cgroups/root.js';
 import type { ContainerCheckpoint, ContainerTermination } from '../containerizer.js';
@@ -62,19 +62,20 @@ async function removeCgroup(cgroup: Cgroup | undefined, containerId: string, { l
   });
 }
 
-/** Destroys and cleans up this agent's containers that are not in `known`, and those that no agent owns. */
+/** Destroys and cleans up this agent's containers that are not in `known`, and those that no agent owns. Returns the containers of other agents. */
 export async function destroyOrphans(
   known: ReadonlySet<string>,
   runtime: HostRuntime,
   deps: RecoveryDeps,
-): Promise<void> {
+): Promise<ForeignContainers> {
   const ours = new Set([...known, ...(await runtime.records.containers())]);
   const { cgroupRoot } = runtime;
-  const foreignIds = cgroupRoot === undefined ? new Set<string>() : await findForeignContainers(cgroupRoot, ours);
+  const foreign = cgroupRoot === undefined ? new Map<string, number>() : await findForeignContainers(cgroupRoot, ours);
+  const foreignIds = new Set(foreign.keys());
   if (foreignIds.size > 0)
     deps.logger.warn(
       { containers: [...foreignIds] },
-      'ignoring containers of another agent on this host: restart that agent, or copy any persistent volumes out of its work directory and then delete it',
+      'ignoring containers of another agent on this host: restart that agent, or stop its tasks with its --work-dir and --recover cleanup',
     );
   const left =
     cgroupRoot === undefined ? new Map<string, Cgroup>() : await findOrphanedCgroups(cgroupRoot, known, foreignIds);
@@ -87,6 +88,7 @@ export async function destroyOrphans(
       await destroyOrphan(containerId, left.get(containerId), runtime, deps);
     }),
   );
+  return foreign;
 }
 
 /** Returns orphaned cgroups. A task group's cgroup is not orphaned while any child has an owner. */

@@ -5,6 +5,7 @@
  * system threads for good, so each access runs in a subprocess, which a cancelled launch abandons. The
  * deadline is that of the task's scheduler, because the launch succeeds if the share responds again.
  */
+import { AsyncLocalStorage } from 'node:async_hooks';
 import { once } from 'node:events';
 import { constants } from 'node:fs';
 import { constants as osConstants } from 'node:os';
@@ -17,6 +18,14 @@ import { getSupervisorPath } from '../supervisor-path.js';
 
 const MAX_ERROR_CHARS = 1_000;
 const { ELOOP, ENOTDIR } = osConstants.errno;
+/** How long an access may take before its path is reported as not responding, in ms. */
+const SLOW_ACCESS_MS = 2_000;
+const slowPathsOfCaller = new AsyncLocalStorage<Set<string>>();
+
+/** Runs `work`, and keeps in `slowPaths` the host paths for which it is waiting. */
+export function watchHostAccess<T>(slowPaths: Set<string>, work: () => T): T {
+  return slowPathsOfCaller.run(slowPaths, work);
+}
 
 export interface HostFile extends Owner {
   /** The path without symbolic links. */
@@ -36,7 +45,13 @@ export async function accessHostPath(path: string, args: readonly string[], sign
   const chunks: Buffer[] = [];
   child.stdout?.on('data', (chunk: Buffer) => chunks.push(chunk));
   const readErrors = captureStderrTail(child, MAX_ERROR_CHARS);
-  const [status] = await once(child, 'close', { signal }).catch((error: unknown) => {
+  const slowPaths = slowPathsOfCaller.getStore();
+  const slowTimer = setTimeout(() => slowPaths?.add(path), SLOW_ACCESS_MS).unref();
+  const closed = once(child, 'close', { signal }).finally(() => {
+    clearTimeout(slowTimer);
+    slowPaths?.delete(path);
+  });
+  const [status] = await closed.catch((error: unknown) => {
     // Do not wait for the exit, because some file systems make even a killed process wait.
     child.kill('SIGKILL');
     child.stdout?.destroy();

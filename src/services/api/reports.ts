@@ -217,6 +217,8 @@ export interface RunReport extends Run {
   readonly queued?: QueuedRun | undefined;
   /** Present while a task of the run is placed, except from releases before 0.4.0. */
   readonly activity?: RunActivity | undefined;
+  /** Describes a launch that has timed out, while its agent has not completed the kill. */
+  readonly stall?: string | undefined;
 }
 
 /** The starting and running tasks of a run. */

@@ -8,7 +8,11 @@ import type { QueuedRun } from '../records/queues.js';
 import { STATE_OF_VERDICT_CODE, type Verdict, type VerdictCode } from '../records/verdict.js';
 import { adviseOnRun } from './run-advice.js';
 
-export type RunFacts = Run & { readonly queued?: QueuedRun | undefined };
+export type RunFacts = Run & {
+  readonly queued?: QueuedRun | undefined;
+  /** Describes a launch that has timed out, while its agent has not confirmed the kill. */
+  readonly stall?: string | undefined;
+};
 
 export interface JobFacts extends Pick<Job, 'spec'> {
   /** The run that determines the job's verdict (see `findDecidingRun`). */
@@ -34,6 +38,11 @@ const CODES_OF_WAITS: Readonly<Partial<Record<QueuedRun['reason']['type'], Verdi
   'account-limit': 'over-quota',
 };
 
+const STALL_ADVICE = {
+  text: 'Check that agent for a disk or a share that hangs.',
+  commands: ['mesoctl problem list'],
+};
+
 export function judgeJob({ reference, run, spec }: JobFacts): Verdict {
   const subject = { kind: 'job', name: spec.id } as const;
   if (run !== undefined) {
@@ -55,7 +64,7 @@ export function judgeRun(run: RunFacts, reference?: string): Verdict {
   const [code, text] = isRunFinished(run) ? judgeOutcome(run) : judgeActiveRun(run);
   const state = STATE_OF_VERDICT_CODE[code];
   const isFine = state === 'ok' || code === 'running' || code === 'starting';
-  const advice = adviseOnRun(run, run.queued, reference);
+  const advice = run.stall === undefined ? adviseOnRun(run, run.queued, reference) : STALL_ADVICE;
   return {
     state,
     code,
@@ -80,9 +89,21 @@ function judgeOutcome({
   return [cause === 'launch' || (cause === 'docker-engine' && startedAt === undefined) ? 'launch-failed' : code, text];
 }
 
-function judgeActiveRun({ blockedBy, isAgentLost, place, queued, state }: RunFacts): readonly [VerdictCode, string] {
+function judgeActiveRun({
+  blockedBy,
+  isAgentLost,
+  place,
+  queued,
+  stall,
+  state,
+}: RunFacts): readonly [VerdictCode, string] {
   if (state !== 'waiting' && isAgentLost === true)
     return ['agent-unreachable', `has a task on ${place?.host ?? 'an agent'}, which is unreachable.`];
+  if (stall !== undefined && state !== 'waiting')
+    return [
+      state === 'running' ? state : 'starting',
+      `has a task that timed out: ${stall}, and its agent has not completed the kill.`,
+    ];
   if (state === 'starting' || state === 'running') return [state, `is ${state}.`];
   // Use a generic message if there is no queue entry. A scheduler without a job queue does not report why a run waits.
   if (queued === undefined) return [blockedBy === undefined ? 'queued' : 'awaiting-dependency', 'is waiting.'];

@@ -18,6 +18,7 @@ const NONE: ReadonlyMap<string, Run> = new Map();
 const NO_MEMBERS: ReadonlyMap<number, Run> = new Map();
 
 export class JobTable implements JobsView {
+  readonly stalls = new Map<string, string>();
   readonly jobs = new Map<string, Job>();
   readonly queue = new RunQueue();
   readonly members = new MemberTable();

@@ -8,8 +8,9 @@ import type { ClockStepDetector } from '../../base/clock-steps.js';
 import { type TimerHandle, Timers } from '../../base/timers.js';
 import { parseFailureCause } from '../../wire/failure-cause.js';
 import type * as mesos from '../../wire/gen/mesos.js';
+import { parseLaunchWait } from '../../wire/launch-wait.js';
 import { isFailedLaunch } from '../../wire/task-state.js';
-import { launchTimeoutMessage } from '../api/messages/launch-timeout.js';
+import { describeLaunchStall, launchTimeoutMessage } from '../api/messages/launch-timeout.js';
 import { canNeverStart, describeWaitReason } from '../api/messages/queue-messages.js';
 import { describeUnavailableSecret } from '../api/messages/secret-messages.js';
 import { parseRefusedVolumes } from '../core/model/refused-volumes.js';
@@ -58,8 +59,8 @@ export class RunTracker {
   readonly #unreachable = new Map<string, number>();
   /** Runs between ACCEPT and RUNNING, with the monotonic time of their last status update. */
   readonly #launching = new Map<string, number>();
-  /** Runs whose task is being killed because its launch timed out, with the message to record. */
-  readonly #stalled = new Map<string, string>();
+  /** The message of each starting run whose agent has reported that it waits for a host path. */
+  readonly #hostPathWaits = new Map<string, string | undefined>();
   /** The placements of a job's tasks, cached until one of its runs or members changes. */
   readonly #placements = new Map<string, readonly InstancePlacement[]>();
 
@@ -218,6 +219,8 @@ export class RunTracker {
     if (unit.state === 'running' && unit.index !== undefined)
       host.gpuFailures.record(unit, status, this.#table.activeMembersOf(this.#runOf(unit).id));
     if (unit.state !== 'starting') return false;
+    if (parseLaunchWait(status)?.hostPath !== undefined) this.#hostPathWaits.set(unit.id, status.message);
+    else if (status.source !== 'SOURCE_MASTER') this.#hostPathWaits.delete(unit.id);
     const run = this.#runOf(unit);
     if (status.state === 'TASK_RUNNING') host.launches.started(run.id, place.agentId);
     if (!isFailedLaunch(status)) return false;
@@ -238,7 +241,8 @@ export class RunTracker {
 
   /** Why the run's task was killed, if its launch timed out. */
   stallOf(runId: string): string | undefined {
-    return this.#stalled.get(runId);
+    const stall = this.#table.stalls.get(runId);
+    return stall && launchTimeoutMessage(stall);
   }
 
   /** Records whether the run's task is reachable and rearms its timer. Called for each status update of a live task. */
@@ -385,7 +389,7 @@ export class RunTracker {
     if (state !== 'starting' || members !== undefined) this.#launching.delete(id);
     else if (!this.#launching.has(id)) this.#launching.set(id, host.now.monotonicMs);
     if (state === 'waiting' || isRunFinished(run))
-      for (const runs of [this.#unreachable, this.#stalled]) runs.delete(id);
+      for (const runs of [this.#unreachable, this.#table.stalls, this.#hostPathWaits]) runs.delete(id);
     this.#arm(run, host);
   }
 
@@ -398,7 +402,8 @@ export class RunTracker {
       return;
     }
     if (this.#launchLeftMs(run, host) < 1) {
-      this.#stalled.set(run.id, launchTimeoutMessage(host.launchTimeoutMs, run.message));
+      const lastMessage = this.#hostPathWaits.get(run.id) ?? (run.isDownloading === true ? run.message : undefined);
+      this.#table.stalls.set(run.id, describeLaunchStall(host.launchTimeoutMs, lastMessage));
       this.#kill(run, host);
     }
     const later = applyRunDeadlines(run, now, this.#postponedMs(host), () => this.#describeMiss(run, host));
@@ -456,7 +461,7 @@ export class RunTracker {
   #launchLeftMs({ ending, id, isSeen }: Run, { connectedForMs, launchTimeoutMs, now }: JobSchedulerContext): number {
     // Leave a task that its agent has not confirmed to reconciliation, which does not consume an attempt.
     const updatedAt = isSeen === true ? this.#launching.get(id) : undefined;
-    if (updatedAt === undefined || ending !== undefined || this.#stalled.has(id) || this.#unreachable.has(id))
+    if (updatedAt === undefined || ending !== undefined || this.#table.stalls.has(id) || this.#unreachable.has(id))
       return Number.POSITIVE_INFINITY;
     return launchTimeoutMs - Math.min(now.monotonicMs - updatedAt, connectedForMs);
   }

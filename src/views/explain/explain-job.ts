@@ -12,14 +12,16 @@ import { findDecidingRun, usesJobCommand } from '../../services/records/jobs.js'
 import { BACKUP_AFTER_LOSS_STATUS } from '../../wire/backup-task.js';
 import type { Response_List } from '../../wire/gen/mesoctl-api.js';
 import type { WhyExplanation } from '../fields/health/problems.js';
-import { isRunActive, isSuspended, memberCountsText, runMessageText } from '../fields/services/job.js';
+import { hasLiveTask, isRunActive, isSuspended, memberCountsText, runMessageText } from '../fields/services/job.js';
 import { explainUnavailableSecret } from '../fields/services/secret-explanations.js';
 import { explainPlacement } from './explain-placement.js';
 import { type ExplainClient, explainVerdict, toEvidence, withEvidence } from './explanation.js';
 import { explainImpairedTasks } from './impaired-tasks.js';
+import { explainListedProblems, fetchProblems, selectProblems } from './listed-problems.js';
 
 /** The maximum number of tasks that an array or gang has at a time. */
 const MAX_LIVE_TASKS = 1_000;
+const OVERDUE_CODES = ['not-started', 'not-stopped'];
 
 export async function explainJob(
   report: JobReport,
@@ -36,7 +38,25 @@ export async function explainJob(
       text: 'Restore that backup or accept the loss, as the log describes.',
       commands: [sh`mesoctl job logs ${run.jobId}`],
     });
-  return withEvidence(explainJobState(report, nowMs), loss, run && (await queryCluster(run, client, nowMs, signal)));
+  const [ofList, ofCluster] = await Promise.all([
+    run && hasLiveTask(run) && explainOverdueTasks(run, client, signal),
+    run && queryCluster(run, client, nowMs, signal),
+  ]);
+  return withEvidence(explainJobState(report, nowMs), loss, ofList, ofCluster);
+}
+
+/** Returns the listed problems of the job's tasks that do not start or stop, which only the leader detects. */
+async function explainOverdueTasks(
+  { jobId }: RunReport,
+  client: ExplainClient,
+  signal: AbortSignal,
+): Promise<WhyExplanation | undefined> {
+  const problems = await fetchProblems(client, signal);
+  const listed = selectProblems(
+    problems,
+    ({ code = '', subject }) => subject.kind === 'job' && subject.id === jobId && OVERDUE_CODES.includes(code),
+  );
+  return explainListedProblems(listed, true);
 }
 
 /** Returns the run that the report's verdict is about. A client can narrow a report to one run and its verdict. */

@@ -1054,6 +1054,8 @@ export interface Agent {
   volume_identities?: mesoctl_volumes.Identities | undefined;
   /** the first missed ping, if its link is open but nothing arrives from it */
   silent_since?: number | undefined;
+  /** it completes neither launches nor kills; `full` says so too, for older clients */
+  stuck?: boolean | undefined;
 }
 export const Agent: MessageType<Agent> = messageType('mesoctl.api.v1.Agent', () => [
   { no: 1, name: "agent_id", label: 'required', kind: 'message', message: mesos.AgentID },
@@ -1087,6 +1089,7 @@ export const Agent: MessageType<Agent> = messageType('mesoctl.api.v1.Agent', () 
   { no: 48, name: "short_of_memory", label: 'optional', kind: 'scalar', scalar: 'bool' },
   { no: 49, name: "volume_identities", label: 'optional', kind: 'message', message: mesoctl_volumes.Identities },
   { no: 50, name: "silent_since", label: 'optional', kind: 'scalar', scalar: 'double' },
+  { no: 51, name: "stuck", label: 'optional', kind: 'scalar', scalar: 'bool' },
 ]);
 
 export type Agent_State = 'UNKNOWN' | 'ACTIVE' | 'DISCONNECTED' | 'UNREACHABLE' | 'RECOVERED' | 'DRAINING' | 'DRAINED' | 'DEACTIVATED';

@@ -677,6 +677,7 @@ export interface UpdateAgent {
   limit_readings?: mesoctl_problems.LimitReading[] | undefined;
   /** guarded ports that do not answer the agent's tasks */
   unanswered_ports?: mesoctl_scopes.PrivatePort[] | undefined;
+  abandoned_work_dirs?: AbandonedWorkDir[] | undefined;
 }
 export const UpdateAgent: MessageType<UpdateAgent> = messageType('mesoctl.link.v1.UpdateAgent', () => [
   { no: 1, name: "total_resources", label: 'repeated', kind: 'message', message: mesos.Resource },
@@ -684,6 +685,17 @@ export const UpdateAgent: MessageType<UpdateAgent> = messageType('mesoctl.link.v
   { no: 3, name: "firewall_block", label: 'optional', kind: 'message', message: FirewallBlock },
   { no: 4, name: "limit_readings", label: 'repeated', kind: 'message', message: mesoctl_problems.LimitReading },
   { no: 5, name: "unanswered_ports", label: 'repeated', kind: 'message', message: mesoctl_scopes.PrivatePort },
+  { no: 6, name: "abandoned_work_dirs", label: 'repeated', kind: 'message', message: AbandonedWorkDir },
+]);
+
+/** Another work directory that has running containers in the agent's cgroup root, but no running agent. */
+export interface AbandonedWorkDir {
+  path: string;
+  containers: number;
+}
+export const AbandonedWorkDir: MessageType<AbandonedWorkDir> = messageType('mesoctl.link.v1.AbandonedWorkDir', () => [
+  { no: 1, name: "path", label: 'required', kind: 'scalar', scalar: 'string' },
+  { no: 2, name: "containers", label: 'required', kind: 'scalar', scalar: 'uint32' },
 ]);
 
 /** A firewall of the host that drops the traffic of containers on the bridge. */

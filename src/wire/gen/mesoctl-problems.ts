@@ -6,7 +6,7 @@ export type ProblemSeverity = 'UNKNOWN' | 'WARNING' | 'CRITICAL';
 export const ProblemSeverity: EnumType<ProblemSeverity> = enumType('mesoctl.problems.v1.ProblemSeverity', { UNKNOWN: 0, WARNING: 1, CRITICAL: 2 });
 
 export interface ProblemSubject {
-  /** master, scheduler, agent, agents, registry, role, project, app, job, volume or framework. Later releases add kinds. */
+  /** master, scheduler, agent, agents, registry, role, project, app, job, volume, host-path or framework. Later releases add kinds. */
   kind: string;
   id: string;
   /** for display, if it differs from `id` */

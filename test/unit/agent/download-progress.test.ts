@@ -3,6 +3,7 @@ import type { AgentEvent } from '../../../src/daemon/agent/core/protocol.js';
 import type { ImageProgress } from '../../../src/daemon/agent/images/container-images.js';
 import { DownloadProgressPoller } from '../../../src/daemon/agent/shell/downloads.js';
 import { PullProgressParser } from '../../../src/runtime/docker/engine/pull-progress.js';
+import { parseLaunchWait } from '../../../src/wire/launch-wait.js';
 import { CoreHarness, FRAMEWORK_ID, runTasks, taskInfo } from './core-harness.js';
 
 describe('download progress in the agent core', () => {
@@ -21,6 +22,24 @@ describe('download progress in the agent core', () => {
     expect(agent.drain()).toEqual([]);
     progress(agent, 8);
     expect(agent.drain()).toMatchObject([{ state: 'TASK_STARTING', message: '1s' }]);
+  });
+
+  test('reports each cause of a slow launch once, so that the launch timeout can expire', () => {
+    const agent = new CoreHarness();
+    agent.frame(runTasks([taskInfo('t1')]));
+    agent.drain();
+    const waits = [{}, {}, { hostPath: '/share' }, { hostPath: '/share' }];
+    const reports = waits.map((wait) => {
+      agent.advance(6_000);
+      agent.post({ kind: 'launch-waiting', containerId: agent.lastLaunch(), wait });
+      return agent.drain().map((status) => [status.message, parseLaunchWait(status)]);
+    });
+    expect(reports).toEqual([
+      [['Still launching', {}]],
+      [],
+      [["Waiting for the host path '/share', which does not respond", { hostPath: '/share' }]],
+      [],
+    ]);
   });
 
   test('restarts the registration timeout of a custom executor', () => {

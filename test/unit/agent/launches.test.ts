@@ -1,4 +1,4 @@
-import { describe, expect, onTestFinished, test, vi } from 'vitest';
+import { beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest';
 import type { AgentEvent, LaunchRequest } from '../../../src/daemon/agent/core/protocol.js';
 import { ContainerLaunchQueue } from '../../../src/daemon/agent/shell/launches.js';
 import type { ContainerSpec } from '../../../src/runtime/containerizer.js';
@@ -30,13 +30,14 @@ async function turns(count = 5): Promise<void> {
   for (let i = 0; i < count; i++) await new Promise((resolve) => setImmediate(resolve));
 }
 
-function create(maxConcurrent = 2) {
+function create(maxConcurrent = 2, probeDisk = (): Promise<unknown> => Promise.resolve()) {
   const events: AgentEvent[] = [];
   const containerizer = new FakeContainerizer();
   const fetches = new Map<string, Fetch>();
   const launches = new ContainerLaunchQueue({
     containerizer,
     maxConcurrent,
+    probeDisk,
     fetch: ({ containerId }, signal) =>
       containerId.startsWith('files')
         ? new Promise((succeed, reject) =>
@@ -169,16 +170,31 @@ describe('container launches', () => {
   });
 });
 
-test('a launch that makes no progress is reported once as slow, and a failed one is not', async () => {
-  vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
-  onTestFinished(() => void vi.useRealTimers());
-  const { events, fetches, launches } = create();
-  for (const id of ['files-1', 'files-2']) launches.begin(request(id));
-  fetches.get('files-2')?.fail('no such file');
-  await turns();
-  vi.advanceTimersByTime(60_000);
-  expect(events).toMatchObject([
-    { kind: 'container-launch-failed', containerId: 'files-2' },
-    { kind: 'download-progress', containerId: 'files-1' },
-  ]);
+describe('a slow launch', () => {
+  async function waitsAfterInterval(events: AgentEvent[]) {
+    await turns();
+    vi.advanceTimersByTime(6_000);
+    await turns();
+    return events.splice(0).filter((event) => event.kind === 'launch-waiting');
+  }
+
+  beforeEach(() => {
+    vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval'] });
+    return () => void vi.useRealTimers();
+  });
+
+  test('is reported as waiting, and a failed one is not', async () => {
+    const { events, fetches, launches } = create();
+    for (const id of ['files-1', 'files-2']) launches.begin(request(id));
+    fetches.get('files-2')?.fail('no such file');
+    expect(await waitsAfterInterval(events)).toEqual([{ kind: 'launch-waiting', containerId: 'files-1', wait: {} }]);
+  });
+
+  test("is not reported while the agent's own disk hangs, and all launches share one probe", async () => {
+    const probeDisk = vi.fn(() => new Promise(() => undefined));
+    const { events, launches } = create(2, probeDisk);
+    for (const id of ['c1', 'c2']) launches.begin(request(id));
+    expect(await waitsAfterInterval(events)).toEqual([]);
+    expect(probeDisk).toHaveBeenCalledTimes(1);
+  });
 });

@@ -6,14 +6,20 @@ import { explainJob, explainJobState } from '../../../src/views/explain/explain-
 import { QUEUED_GANG } from '../../harness/batch-reports.js';
 import { jobOf } from '../../harness/fake-services.js';
 
+/** Returns a client of a cluster without problems. `list` answers the other calls of the extension API. */
+function clientOf(list: () => Promise<object>) {
+  const callExtension = vi.fn().mockImplementation(async ({ type }) => (type === 'LIST_PROBLEMS' ? {} : list()));
+  return { accessToAgent: vi.fn(), callExtension, find: vi.fn().mockResolvedValue({}), why: vi.fn() };
+}
+
 test('why job reports unreachable tasks of a run, and works if the master cannot list tasks', async () => {
   const job = jobOf('train', 'failed', 1);
   const runs = job.runs.map((run) => ({ ...run, state: 'running' as const, endedAt: undefined }));
-  const callExtension = vi
+  const list = vi
     .fn()
     .mockResolvedValueOnce({ list: { total: 1 } })
     .mockRejectedValueOnce(new Error('501'));
-  const client = { accessToAgent: vi.fn(), callExtension, find: vi.fn().mockResolvedValue({}), why: vi.fn() };
+  const client = clientOf(list);
   const explain = () => explainJob(withJobVerdict({ ...job, runs }), client, Date.now(), new AbortController().signal);
   expect((await explain()).summary).toContain('1 task whose agent is unreachable');
   expect((await explain()).summary).toContain('train is running');
@@ -31,11 +37,11 @@ test.each([
     const job = jobOf('train', 'failed', 1);
     const runs = job.runs.map((run) => ({ ...run, state, endedAt: undefined }));
     const agents = agentState ? [{ state: agentState, hostname: 'node-1' }] : [];
-    const callExtension = vi
+    const list = vi
       .fn()
       .mockResolvedValueOnce({ list: { total: 0 } })
       .mockResolvedValueOnce({ list: { total: agents.length, objects: { agents }, awaited_agents } });
-    const client = { accessToAgent: vi.fn(), callExtension, find: vi.fn().mockResolvedValue({}), why: vi.fn() };
+    const client = clientOf(list);
     const { summary } = await explainJob(withJobVerdict({ ...job, runs }), client, 0, new AbortController().signal);
     expect(summary.includes('is disconnected')).toBe(mentionsDisconnection);
   },

@@ -24,7 +24,7 @@ function viewOf(fields: object = {}, evidence: object = {}): MasterView {
     ...{ deactivatedAgents: mapOf(), machines: mapOf(), offers: mapOf(), quotas: mapOf(), roles: () => [] },
     ...{ isOfferAwaited: () => true, claimHolds: () => [] },
     ...{ frameworks: mapOf(), completedFrameworks: mapOf(), electedAtUnixMs: START_MS },
-    taskEvidence: { unready: [], failures: mapOf(), registries: mapOf(), losses: mapOf(), ...evidence },
+    taskEvidence: { unready: [], kills: [], failures: mapOf(), registries: mapOf(), losses: mapOf(), ...evidence },
     ...fields,
   } as unknown as MasterView;
 }

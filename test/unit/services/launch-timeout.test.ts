@@ -1,6 +1,9 @@
 import { describe, expect, it } from 'vitest';
 import { assertPresent } from '../../../src/base/assert.js';
+import { runFactsOf } from '../../../src/services/core/read/job-facts.js';
+import { judgeRun } from '../../../src/services/diagnosis/run-verdict.js';
 import { formatDownloadMessage } from '../../../src/wire/download-progress.js';
+import { formatLaunchWait, launchWaitLabel } from '../../../src/wire/launch-wait.js';
 import { JobSimulation, jobSpec } from '../../sim/services/job-simulation.js';
 import { appSpec } from '../../sim/services/specs.js';
 
@@ -88,4 +91,26 @@ it('applies on_failure after three launches have timed out, also without a deadl
     state: 'paused',
     reason: '3 tasks failed and none is ready',
   });
+});
+
+it('the verdict of a run reports its timeout until the agent has completed the kill', () => {
+  const { task, world } = launch('job');
+  const verdict = () => judgeRun(runFactsOf(world.core.jobs, assertPresent(world.runs[0], 'the run exists'))).message;
+  world.cluster.dying = new Set();
+  world.advance(5 * MINUTE - 1_000);
+  expect(verdict()).toBe('report is starting.');
+  world.advance(2_000);
+  expect(verdict()).toMatch(/timed out: its launch made no progress for 5m, and its agent has not completed the kill/);
+  world.cluster.update(task.id, 'TASK_KILLED');
+  world.settle();
+  expect(verdict()).toMatch(/^report failed/);
+});
+
+it('the failure of a run names the host path for which its launch waited', () => {
+  const { failure, task, world } = launch('job');
+  const wait = { hostPath: '/mnt/share' };
+  const labels = { labels: [launchWaitLabel(wait)] };
+  world.cluster.update(task.id, 'TASK_STARTING', { message: formatLaunchWait(wait), labels });
+  world.advance(6 * MINUTE);
+  expect(failure()).toMatch(/no progress for 5m.*host path '\/mnt\/share'/);
 });

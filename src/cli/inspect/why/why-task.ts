@@ -19,6 +19,7 @@ import { isEvicted, isTaskFailure } from '../../../views/fields/health/health.js
 import type { WhyExplanation } from '../../../views/fields/health/problems.js';
 import { isDownloadMessage } from '../../../wire/download-progress.js';
 import type { Task } from '../../../wire/gen/mesoctl-api.js';
+import { HOST_PATH_REMEDY, parseLaunchWait, STUCK_AGENT_REMEDY } from '../../../wire/launch-wait.js';
 import { agentNameOf } from '../../../wire/machine-name.js';
 import { isDroppedAtLaunch, isTerminal } from '../../../wire/task-state.js';
 
@@ -70,7 +71,7 @@ function sentence(match: TaskFindMatch, now: number): string {
 }
 
 function agentText({ agent }: TaskFindMatch): string {
-  return agent === undefined || agent.state === 'ACTIVE' ? '' : `, which is ${agent.state}`;
+  return agent === undefined || agent.state === 'ACTIVE' ? '' : `, which is ${agent.stuck ? 'STUCK' : agent.state}`;
 }
 
 /** Formats a status reason, such as `, OOM: Memory limit exceeded (REASON_CONTAINER_LIMITATION_MEMORY)`. */
@@ -131,6 +132,9 @@ function firstStep(match: TaskFindMatch): Step {
     return task.healthy === false
       ? { text: 'Check its logs to see why it is unhealthy.', commands: logs }
       : { text: 'No action needed: the task is running.', commands: [sh`mesoctl task logs -f ${id}`] };
+  if (agent?.stuck === true) return { text: STUCK_AGENT_REMEDY, commands: onAgent };
+  if (parseLaunchWait(taskStatusHistory(match).at(-1))?.hostPath !== undefined)
+    return { text: HOST_PATH_REMEDY, commands: onAgent };
   if (task.state === 'TASK_KILLING')
     return { text: 'Wait for the task to exit within its grace period.', commands: [sh`mesoctl task show ${id}`] };
   if (task.state === 'TASK_STARTING' && isDownloadMessage(task.message))

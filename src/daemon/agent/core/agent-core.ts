@@ -38,7 +38,7 @@ import {
 import { reconcileTaskGroups } from './executors/groups.js';
 import { onCheckEnded } from './executors/health.js';
 import { onKillDeadline, onSigtermSent } from './executors/kill.js';
-import { onDownloadProgress } from './executors/launch.js';
+import { onDownloadProgress, onLaunchWaiting } from './executors/launch.js';
 import { onTaskResized, resizeTask } from './executors/resize-task.js';
 import { stopTask } from './executors/stop.js';
 import { onExecutorHeartbeatDue, onStreamClosed, onSubscribeTimeout } from './executors/subscription.js';
@@ -47,6 +47,7 @@ import { cancelDrainIfUnconfirmed, drainAgent } from './lifecycle/drain.js';
 import { advanceMachineShutdown, beginMachineShutdown, finishMachineShutdown } from './lifecycle/machine-shutdown.js';
 import { recoverFromCheckpoint } from './lifecycle/recovery.js';
 import {
+  setAbandonedWorkDirs,
   setFirewallBlock,
   setLimitReadings,
   setUnansweredPorts,
@@ -138,7 +139,10 @@ class AgentSteps implements AgentCore {
         this.#onFrame(event.frame);
         break;
       case 'download-progress':
-        onDownloadProgress(context, event.containerId, event.message);
+        onDownloadProgress(context, event.containerId, event.message, event.wait);
+        break;
+      case 'launch-waiting':
+        onLaunchWaiting(context, event.containerId, event.wait);
         break;
       case 'image-inspected':
         onImageInspected(context, event.containerId, event.image);
@@ -210,6 +214,9 @@ class AgentSteps implements AgentCore {
         break;
       case 'firewall-block':
         setFirewallBlock(context, event.block);
+        break;
+      case 'abandoned-work-dirs':
+        setAbandonedWorkDirs(context, event.workDirs);
         break;
       case 'resource-pressure':
         updateResourcePressure(context, event);

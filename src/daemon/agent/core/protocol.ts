@@ -22,6 +22,7 @@ import type * as link from '../../../wire/gen/mesoctl-link.js';
 import type { LimitReading } from '../../../wire/gen/mesoctl-problems.js';
 import type { PrivatePort } from '../../../wire/gen/mesoctl-scopes.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
+import type { LaunchWait } from '../../../wire/launch-wait.js';
 import type { CsiNode, MountRequest } from '../../../wire/network-volumes.js';
 import type { VolumeIdentity } from '../../../wire/volume-identity.js';
 
@@ -158,7 +159,14 @@ export type AgentEvent =
       'pid' | 'networks' | 'description'
     >)
   /** A launch's image pull or file fetch made progress, which `message` describes. */
-  | { readonly kind: 'download-progress'; readonly containerId: string; readonly message: string }
+  | {
+      readonly kind: 'download-progress';
+      readonly containerId: string;
+      readonly message: string;
+      readonly wait?: LaunchWait;
+    }
+  /** A launch has not finished yet. Repeated periodically, while the agent's own disk responds. */
+  | { readonly kind: 'launch-waiting'; readonly containerId: string; readonly wait: LaunchWait }
   /** The launch failed, and the container has been cleaned up. */
   | {
       readonly kind: 'container-launch-failed';
@@ -211,6 +219,7 @@ export type AgentEvent =
   | { readonly kind: 'limit-readings'; readonly readings: readonly LimitReading[] }
   | { readonly kind: 'unanswered-ports'; readonly ports: readonly PrivatePort[] }
   | { readonly kind: 'firewall-block'; readonly block: link.FirewallBlock | undefined }
+  | { readonly kind: 'abandoned-work-dirs'; readonly workDirs: readonly link.AbandonedWorkDir[] }
   /** The new total of oversubscribed (revocable) resources. */
   | { readonly kind: 'revocable-resources'; readonly resources: readonly mesos.Resource[] }
   /** Preempts a revocable executor, unless it has a different container by now. `message` goes to its scheduler. */

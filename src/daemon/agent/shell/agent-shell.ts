@@ -6,6 +6,7 @@
  * that it is up.
  */
 
+import { stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { unreachable } from '../../../base/assert.js';
@@ -153,6 +154,7 @@ export class AgentShell {
       downloads: options,
       awaitVolumes: (request, signal) => this.#volumes.awaitTransfers(request, signal),
       prepare: (request) => this.#prepare(request),
+      probeDisk: () => stat(config.workDir),
       post: (event) => this.#onLaunchEvent(event),
     });
     this.#commandChecks = new CommandChecks({
@@ -178,6 +180,8 @@ export class AgentShell {
         this.#driver.post({ kind: 'resource-pressure', full, isCheckpointBlocked }),
       forwardingBlock: options.forwardingBlock,
       onForwardingBlock: (block) => this.#driver.post({ kind: 'firewall-block', block }),
+      listAbandonedWorkDirs: async () => (await containerizer.listAbandonedWorkDirs?.()) ?? [],
+      onAbandonedWorkDirs: (workDirs) => this.#driver.post({ kind: 'abandoned-work-dirs', workDirs }),
       limitSources: [async () => this.#memory.readLevel(), () => this.disks.read()],
       onLimitReadings: (readings) => this.#driver.post({ kind: 'limit-readings', readings }),
       onFull: () => {

@@ -3,12 +3,13 @@
  * exhausted resource stays the same while the condition lasts.
  */
 
+import { isDeepStrictEqual } from 'node:util';
 import type { Clock } from '../../../base/clock.js';
 import { checkFreeDescriptors } from '../../../base/system/descriptors.js';
 import { readOrEmpty } from '../../../base/system/optional-files.js';
 import { freeDiskSwapKb } from '../../../runtime/fingerprint/free-swap.js';
 import { type DiskCapacity, type DiskSpace, readDiskSpace } from '../../../runtime/sandbox/disk-space.js';
-import type { FirewallBlock } from '../../../wire/gen/mesoctl-link.js';
+import type { AbandonedWorkDir, FirewallBlock } from '../../../wire/gen/mesoctl-link.js';
 import { isNearLimit, MAX_NODE_READINGS, type Reading, summarizeReadings } from '../../../wire/monitored-limits.js';
 
 /**
@@ -39,6 +40,10 @@ export interface HostResourceMonitorOptions {
   readonly forwardingBlock?: (() => FirewallBlock | undefined) | undefined;
   /** Called when the result of `forwardingBlock` has changed. */
   onForwardingBlock?(block: FirewallBlock | undefined): void;
+  /** Called at each check. It must not reject. */
+  listAbandonedWorkDirs?(): Promise<readonly AbandonedWorkDir[]>;
+  /** Called when the result of `listAbandonedWorkDirs` has changed. */
+  onAbandonedWorkDirs?(workDirs: readonly AbandonedWorkDir[]): void;
   /** The sources of limit readings, most important first. They are called at each check, and must not reject. */
   readonly limitSources?: readonly (() => Promise<readonly Reading[]>)[];
   /** Called with the readings that are near their limits, when they have changed. */
@@ -49,6 +54,7 @@ export class HostResourceMonitor {
   readonly #timer: NodeJS.Timeout;
   #full: string | undefined;
   #block: FirewallBlock | undefined;
+  #workDirs: readonly AbandonedWorkDir[] = [];
   #checking: Promise<void> | undefined;
   #checkedAtMs = 0;
   #reportedLimits = summarizeReadings([]);
@@ -90,6 +96,9 @@ export class HostResourceMonitor {
     const block = this.options.forwardingBlock?.();
     if (block !== this.#block) this.options.onForwardingBlock?.(block);
     this.#block = block;
+    const workDirs = (await this.options.listAbandonedWorkDirs?.()) ?? [];
+    if (!isDeepStrictEqual(workDirs, this.#workDirs)) this.options.onAbandonedWorkDirs?.(workDirs);
+    this.#workDirs = workDirs;
     await this.#checkLimits();
     const exhausted = await findExhaustedResource(this.options.directories, this.#full);
     const full = exhausted ?? (this.#isCheckpointBlocked ? CHECKPOINT_BLOCKED : undefined);

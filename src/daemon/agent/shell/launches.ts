@@ -11,17 +11,18 @@ import type { ContainerCheckpoint, Containerizer, ContainerSpec } from '../../..
 import { isCausedByDockerOutage } from '../../../runtime/docker/reconnect.js';
 import { lacksPlatform, unavailableRegistryOf } from '../../../runtime/provision/image-source.js';
 import { isUnknownUserError } from '../../../runtime/users/users.js';
+import { watchHostAccess } from '../../../runtime/volumes/host-access.js';
 import { RefusedVolumesError } from '../../../runtime/volumes/identity/expectations.js';
 import type { ReportedCause } from '../../../wire/failure-cause.js';
 import { namedNetworks } from '../../../wire/named-networks.js';
 import { DOWNLOAD_PROGRESS_INTERVAL_MS } from '../core/limits.js';
 import type { AgentEvent, LaunchRequest } from '../core/protocol.js';
-import { DownloadProgressPoller, type DownloadProgressSources } from './downloads.js';
+import { DownloadProgressPoller, type DownloadProgressSources, findUnreadLocalFile } from './downloads.js';
 import { findNetworks } from './find-networks.js';
 
 /**
- * Delay after which a launch is reported even without download progress, so that the scheduler knows the task has
- * arrived.
+ * Interval at which an unfinished launch is reported even without download progress, so that the scheduler knows that
+ * the task has arrived, and the master that the agent is not stuck.
  */
 const SLOW_LAUNCH_MS = DOWNLOAD_PROGRESS_INTERVAL_MS + 1_000;
 const VOLUME_WAIT_REPORT_MS = 500;
@@ -47,13 +48,17 @@ export interface ContainerLaunchQueueOptions {
   awaitVolumes?(request: LaunchRequest, signal: AbortSignal): Promise<void> | undefined;
   /** Creates the sandbox and returns the container spec. A rejection fails the launch. */
   prepare(request: LaunchRequest): Promise<ContainerSpec>;
+  /** Accesses the agent's own disk, and so never settles while that disk or the agent's threads hang. */
+  probeDisk?(): Promise<unknown>;
   post(event: AgentEvent): void;
 }
 
 interface Launch {
   readonly request: LaunchRequest;
   readonly fetching: AbortController;
-  readonly slowTimer: NodeJS.Timeout | undefined;
+  slowTimer?: NodeJS.Timeout;
+  /** The host paths for which the launch is waiting. */
+  readonly slowPaths: Set<string>;
   /** Blocks the launch until `release` or `abort` is called. */
   gate: { readonly open: () => void; readonly shut: (error: Error) => void } | undefined;
   aborted: boolean;
@@ -67,6 +72,7 @@ export class ContainerLaunchQueue {
   #queue: Launch[] = [];
   readonly #slotHolders = new Set<Launch>();
   #slotReleaseTimer: NodeJS.Timeout | undefined;
+  #probe: Promise<unknown> | undefined;
   #startsInTick = 0;
   #closed = false;
 
@@ -82,12 +88,12 @@ export class ContainerLaunchQueue {
 
   begin(request: LaunchRequest): void {
     const fetching = new AbortController();
-    const slow = { kind: 'download-progress', containerId: request.containerId, message: 'Still launching' } as const;
+    const slowPaths = new Set<string>();
+    const launch: Launch = { request, fetching, slowPaths, gate: undefined, aborted: false, released: false };
     // Custom executors rely on the registration timeout instead.
-    const slowTimer = request.executor ? undefined : setTimeout(() => this.#post(slow), SLOW_LAUNCH_MS).unref();
-    const launch: Launch = { request, fetching, slowTimer, gate: undefined, aborted: false, released: false };
+    if (!request.executor) launch.slowTimer = setInterval(() => void this.#reportWait(launch), SLOW_LAUNCH_MS).unref();
     this.#byContainer.set(request.containerId, launch);
-    const fetched = this.#options.fetch?.(request, fetching.signal);
+    const fetched = watchHostAccess(slowPaths, () => this.#options.fetch?.(request, fetching.signal));
     if (fetched === undefined) {
       this.#enqueue(launch);
       return;
@@ -124,7 +130,22 @@ export class ContainerLaunchQueue {
   close(): void {
     this.#closed = true;
     this.#queue = [];
-    for (const containerId of [...this.#byContainer.keys()]) this.abort(containerId);
+    for (const [containerId, { slowTimer }] of [...this.#byContainer]) {
+      clearInterval(slowTimer);
+      this.abort(containerId);
+    }
+  }
+
+  async #reportWait(launch: Launch): Promise<void> {
+    const { downloads, probeDisk } = this.#options;
+    const { containerId } = launch.request;
+    // Launches share one probe, because each one that hangs occupies a thread.
+    this.#probe ??= Promise.allSettled([probeDisk?.()]).then(() => {
+      this.#probe = undefined;
+    });
+    await this.#probe;
+    const [hostPath = downloads && findUnreadLocalFile(downloads, containerId)] = launch.slowPaths;
+    this.#post({ kind: 'launch-waiting', containerId, wait: { hostPath } });
   }
 
   #enqueue(launch: Launch): void {
@@ -138,13 +159,14 @@ export class ContainerLaunchQueue {
     }
     // The reports keep the scheduler's launch timeout from expiring. A stalled transfer has its own timeout.
     const message = 'Waiting for the export or import of a persistent volume';
-    const report = () => this.#post({ kind: 'download-progress', containerId: request.containerId, message });
+    const { containerId } = request;
+    const report = () => this.#post({ kind: 'download-progress', containerId, message, wait: {} });
     const timer = setInterval(report, VOLUME_WAIT_REPORT_MS).unref();
     void available
       .finally(() => clearInterval(timer))
       .then(
         () => this.#enqueue(launch),
-        () => this.#fail(launch, abortError(request.containerId)),
+        () => this.#fail(launch, abortError(containerId)),
       );
   }
 
@@ -157,7 +179,7 @@ export class ContainerLaunchQueue {
       if (this.#slotHolders.size === maxConcurrent)
         this.#slotReleaseTimer = setTimeout(() => this.#releaseSlots([...this.#slotHolders]), SLOT_RELEASE_MS).unref();
       this.#countStart();
-      void this.#run(launch).finally(() => this.#releaseSlots([launch]));
+      void watchHostAccess(launch.slowPaths, () => this.#run(launch)).finally(() => this.#releaseSlots([launch]));
     }
   }
 
@@ -183,7 +205,7 @@ export class ContainerLaunchQueue {
       const { description, networks, pid } = await containerizer.launch(spec, (checkpoint) =>
         this.#hold(launch, spec, checkpoint),
       );
-      clearTimeout(launch.slowTimer);
+      clearInterval(launch.slowTimer);
       this.#byContainer.delete(containerId);
       this.#post({ kind: 'container-launched', containerId, pid, networks, description });
     } catch (error) {
@@ -205,7 +227,7 @@ export class ContainerLaunchQueue {
   }
 
   #fail({ request, slowTimer }: Launch, error: unknown): void {
-    clearTimeout(slowTimer);
+    clearInterval(slowTimer);
     this.#byContainer.delete(request.containerId);
     const failure = { message: getErrorMessage(error), ...(isUnknownUserError(error) ? { isUserUnknown: true } : {}) };
     const failureCause = isCausedByDockerOutage(error) ? 'docker-engine' : reportedCauseOf(error);

@@ -11,6 +11,7 @@ import { runDueTimers } from '../../../base/timers.js';
 import { handleLinkClosed } from './agents/connection.js';
 import { completeDrains } from './agents/drain.js';
 import { handleAgentFrame } from './agents/frames.js';
+import { scheduleStuckCheck } from './agents/stuck-agents.js';
 import { setPreemptibleRoles } from './claims/preemption.js';
 import { scheduleRecall } from './claims/recall-loans.js';
 import { flushBatch } from './events/broadcast.js';
@@ -83,6 +84,7 @@ class MasterSteps implements MasterCore {
     this.#busySteps = events.length < BUSY_STEP_ALLOCATION_LIMIT.events ? 0 : this.#busySteps + 1;
     const hasOffers = allocateSlice(context, this.#busySteps);
     scheduleRecall(context);
+    scheduleStuckCheck(context);
     for (const group of context.watchers.activeGroups) flushBatch(group);
     sendOperatorSnapshots(context);
     this.#hasMore = hasJobs || hasOffers;

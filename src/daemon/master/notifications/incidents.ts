@@ -7,7 +7,12 @@ import type { Problem } from '../../../wire/gen/mesoctl-problems.js';
 import { ANNOUNCE_AFTER_SECONDS, type Episode, type ProblemState, worstOf } from '../history/history-log.js';
 
 export const QUIET_SECONDS = 120;
-const ROUTINE_CODES: ReadonlySet<string | undefined> = new Set(['idle-claim', 'ingress-idle', 'ingress-unverified']);
+const ROUTINE_CODES: ReadonlySet<string | undefined> = new Set([
+  'downloading',
+  'idle-claim',
+  'ingress-idle',
+  'ingress-unverified',
+]);
 
 /** A problem that lasted long enough to be announced, with its recurrences. It is resolved `QUIET_SECONDS` after `until`. */
 export interface Incident {
@@ -84,7 +89,7 @@ function dueTimeOf({ problem, time }: ProblemState): number {
 }
 
 /**
- * Whether a problem is planned downtime, an isolated batch failure, a waiting claim, or an ingress that may well be
+ * Whether a problem is planned downtime, an isolated batch failure, a run's download, a waiting claim, or an ingress that may well be
  * serving. Routine problems appear in the problem list, but trigger no notification.
  */
 function isRoutine({ cause, symptoms }: Problem): boolean {

@@ -12,6 +12,8 @@ import { compareSeverity } from './render.js';
 interface Causes extends MachineCauses {
   /** The problems of agents on which launches fail, keyed by `failingKeyOf`. */
   readonly failing: ReadonlyMap<string, Problem>;
+  /** The ids of the subjects with a task that does not start or stop. */
+  readonly hanging: ReadonlySet<string>;
   readonly roles: ReadonlyMap<string, RoleUsage>;
 }
 
@@ -22,6 +24,7 @@ interface Causes extends MachineCauses {
 const REPLACEMENT_SECONDS = 600;
 /** How long the scheduler may take to report that the replacement of a lost task fits nowhere. */
 const PLACEMENT_SECONDS = 15;
+const HANGING_CODES = ['not-started', 'not-stopped'];
 const CUT_OFF_ID = 'connections';
 /** Connections that begin to fail within this time of each other are assumed to have one cause. */
 const CUT_OFF_SECONDS = 60;
@@ -46,6 +49,7 @@ export function diagnose(observation: Observation, reported: readonly Symptom[])
         .filter(isOfFailingAgent)
         .map((one) => [failingKeyOf(one.subject.id, one.role), describeFailingAgent(one)]),
     ),
+    hanging: new Set(symptoms.filter(({ code }) => HANGING_CODES.includes(code)).map(({ subject }) => subject.id)),
     roles: new Map(symptoms.some(({ waiting }) => waiting) ? view.roles().map((role) => [role.name, role]) : []),
   };
   const problems = new Map([...causes.listed].map((problem) => [problem.id, problem]));
@@ -131,14 +135,32 @@ function failingKeyOf(agentId: string, role = ''): string {
   return `${agentId}/${role}`;
 }
 
-function findAgentCause({ blocked, failing, full, lost }: Causes, symptom: Symptom): Problem | undefined {
-  const { agent_ids = [], failed_agent_id, failed_at_launch, registry, role, uses_bridge } = symptom;
+function findAgentCause(
+  { blocked, failing, full, hanging, lost, stuck }: Causes,
+  symptom: Symptom,
+): Problem | undefined {
+  const {
+    agent_ids = [],
+    code,
+    failed_agent_id,
+    failed_at_launch,
+    registry,
+    role,
+    subject,
+    task_id,
+    uses_bridge,
+  } = symptom;
   const find = (causes: ReadonlyMap<string, Problem>, ids: readonly string[]) =>
     ids.map((id) => causes.get(id)).find(Boolean);
   const all = failed_agent_id === undefined ? agent_ids : [...agent_ids, failed_agent_id];
   // Ignore `failed_agent_id` here: losing an agent does not explain an earlier task failure on that agent.
   const machine = find(lost, agent_ids);
   if (machine !== undefined || registry !== undefined) return machine;
+  // A stuck agent explains neither failures nor failing checks, because its running tasks are unaffected.
+  const isShortage = code === 'down' || code === 'degraded';
+  const mayHang = HANGING_CODES.includes(code) || (isShortage && (task_id === undefined || hanging.has(subject.id)));
+  const stuckAgent = mayHang && failed_agent_id === undefined ? find(stuck, agent_ids) : undefined;
+  if (stuckAgent !== undefined) return find(full, agent_ids) ?? stuckAgent;
   if (failed_at_launch === true) {
     const keys = all.flatMap((id) => [failingKeyOf(id), failingKeyOf(id, role)]);
     return find(full, all) ?? find(failing, keys);

@@ -8,11 +8,11 @@ import { isBuiltInFrameworkId } from '../../../wire/app-reservations.js';
 import type { Symptom } from '../../../wire/gen/mesoctl-problems.js';
 import { isDetachedCliLaunch } from '../../../wire/launch-label.js';
 import { OVERDUE_THRESHOLD_SECONDS } from '../../../wire/overdue.js';
-import { isStarting } from '../../../wire/task-state.js';
 import { CRITICAL_FAILURES, FAILURE_WINDOW_SECONDS, isRecentFailure } from '../core/model/task-evidence.js';
 import type { TaskFailureGroup } from '../core/model/view.js';
 import { blocksOthers, listIdleClaims, listOverdueOffers } from './idle-resources.js';
 import { GRACE_SECONDS, type Observation, recoveryEndOf } from './observation.js';
+import { adviseOnTask, listTaskSymptoms } from './task-symptoms.js';
 
 /**
  * A symptom before its id, subject and title are derived. `text` is the part of the title after the framework's name.
@@ -26,12 +26,7 @@ const MAX_QUOTED_FAILURES = 3;
 
 export function listFrameworkSymptoms(observation: Observation): Symptom[] {
   const { completedFrameworks, frameworks } = observation.view;
-  const found = [
-    ...ofConnections(observation),
-    ...ofFailures(observation),
-    ...ofUnreadyTasks(observation),
-    ...ofOffers(observation),
-  ];
+  const found = [...ofConnections(observation), ...ofFailures(observation), ...ofOffers(observation)];
   const named = found.flatMap(({ key, text, ...symptom }) => {
     const id = symptom.framework_id;
     const framework = frameworks.get(id) ?? completedFrameworks.get(id);
@@ -44,7 +39,7 @@ export function listFrameworkSymptoms(observation: Observation): Symptom[] {
       title: `framework ${name} ${text}`,
     };
   });
-  return [...named, ...ofRoles(observation), ...listIdleClaims(observation)];
+  return [...named, ...listTaskSymptoms(observation), ...ofRoles(observation), ...listIdleClaims(observation)];
 }
 
 function* ofConnections({ now, onsets, view }: Observation): Generator<FrameworkSymptom> {
@@ -137,43 +132,6 @@ export function adviseOnRefusal(frameworkId: string): { text: string; commands: 
     text: 'Correct what the framework requests, or have an administrator allow it.',
     commands: [sh`mesoctl framework show ${frameworkId} --calls`],
   };
-}
-
-function* ofUnreadyTasks({ now, onsets, view }: Observation): Generator<FrameworkSymptom> {
-  const dueMs = (now - OVERDUE_THRESHOLD_SECONDS) * 1000;
-  const overdue = [...view.taskEvidence.unready].filter(
-    (task) =>
-      !isStarting(task.state) || (task.launchedAtUnixMs ?? task.stateSinceUnixMs ?? view.electedAtUnixMs ?? 0) <= dueMs,
-  );
-  const groups = groupBy(overdue, ({ frameworkId, resources, state, user }) =>
-    [frameworkId, resources.allocationRole, user, isStarting(state)].join('/'),
-  );
-  for (const [key, tasks] of groups) {
-    const [{ agentId, frameworkId, id, lastStatus, resources, state, user }] = tasks;
-    const count = formatCountWithNoun(tasks.length, 'task');
-    yield {
-      framework_id: frameworkId,
-      key,
-      role: resources.allocationRole,
-      user,
-      ...(isStarting(state)
-        ? {
-            code: 'not-started',
-            severity: 'WARNING',
-            text: `has ${count} not started for over ${OVERDUE_THRESHOLD_SECONDS}s`,
-          }
-        : { code: 'unhealthy', severity: 'CRITICAL', text: `has ${count} unhealthy` }),
-      since: onsets.of(key, now),
-      reason: lastStatus?.message?.slice(0, 300),
-      advice: adviseOnTask(id),
-      task_id: id,
-      agent_ids: [agentId],
-    };
-  }
-}
-
-function adviseOnTask(taskId: string): Symptom['advice'] {
-  return { text: "Check the task's status and logs for the cause.", commands: [sh`mesoctl why task ${taskId}`] };
 }
 
 /** Some schedulers keep offers on purpose, so a held offer is a symptom only if it delays another framework. */

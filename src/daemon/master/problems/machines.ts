@@ -1,9 +1,10 @@
-/** Finds the agents that are lost, full or behind a blocking firewall. Pure. */
+/** Finds the agents that are lost, full, stuck, behind a blocking firewall or beside abandoned containers. Pure. */
 
 import { formatCount, formatCountWithNoun } from '../../../base/text/format.js';
 import { sh } from '../../../base/text/shell-word.js';
 import type { Problem } from '../../../wire/gen/mesoctl-problems.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
+import { STUCK_AGENT_REASON, STUCK_AGENT_REMEDY } from '../../../wire/launch-wait.js';
 import { agentNameOf } from '../../../wire/machine-name.js';
 import type { AgentView } from '../core/model/view.js';
 import { GRACE_SECONDS, type Observation, recoveryEndOf } from './observation.js';
@@ -13,6 +14,7 @@ export interface MachineCauses {
   readonly lost: Map<string, Problem>;
   readonly full: Map<string, Problem>;
   readonly blocked: Map<string, Problem>;
+  readonly stuck: Map<string, Problem>;
   /** The problems that are listed even if no symptom is attributed to them. */
   readonly listed: Set<Problem>;
   /** The ids of agents that are offline on purpose, after a drain or for maintenance. */
@@ -51,6 +53,7 @@ export function findMachineCauses(observation: Observation): MachineCauses {
     lost: new Map(),
     full: new Map(),
     blocked: new Map(),
+    stuck: new Map(),
     listed: new Set(),
     planned: new Set(),
   };
@@ -80,7 +83,8 @@ export function findMachineCauses(observation: Observation): MachineCauses {
     const at = (silentSinceUnixMs ?? connectionSinceUnixMs) / 1000;
     if (!connected) addLost(id, 'disconnected', at, at + GRACE_SECONDS, agent);
     else if (silentSinceUnixMs !== undefined) addLost(id, 'not responding', at, at + GRACE_SECONDS, agent);
-    else if (agent.full !== undefined || agent.firewallBlock !== undefined) addImpaired(observation, agent, causes);
+    else if (agent.full ?? agent.firewallBlock ?? agent.stuckSinceUnixMs ?? agent.abandonedWorkDirs)
+      addImpaired(observation, agent, causes);
   }
   const [electedAt, recoveryEnd] = [(view.electedAtUnixMs ?? 0) / 1000, recoveryEndOf(view)];
   for (const [id, info] of view.recoveredAgents) addLost(id, 'missing', electedAt, recoveryEnd, { info });
@@ -173,9 +177,9 @@ function describeMassLoss(agents: readonly LostAgent[], now: number): Problem {
 }
 
 function addImpaired({ now, onsets }: Observation, agent: AgentView, causes: MachineCauses): void {
-  const { firewallBlock, full, id, machineName } = agent;
+  const { abandonedWorkDirs = [], firewallBlock, full, id, machineName, stuckSinceUnixMs } = agent;
   const name = agentNameOf(id, agent.info);
-  const add = (kind: 'blocked' | 'full', fields: Pick<Problem, 'cause' | 'reason' | 'title'>, text: string) => {
+  const add = (kind: string, fields: Pick<Problem, 'cause' | 'reason' | 'title'>, text: string): Problem => {
     const problem: Problem = {
       ...fields,
       id: `${kind}/${id}`,
@@ -184,19 +188,39 @@ function addImpaired({ now, onsets }: Observation, agent: AgentView, causes: Mac
       since: onsets.of(`${kind}/${id}`, now),
       advice: { text, commands: [sh`mesoctl agent show ${name}`] },
     };
-    causes[kind].set(id, problem);
     if (agent.deactivation === undefined && now - problem.since >= GRACE_SECONDS) causes.listed.add(problem);
+    return problem;
   };
   if (full !== undefined)
-    add(
-      'full',
-      { cause: 'MACHINE', title: `agent ${name} is full`, reason: full },
-      "Free that resource, but delete nothing in the agent's work directory, which holds the volumes. The agent then accepts tasks again.",
+    causes.full.set(
+      id,
+      add(
+        'full',
+        { cause: 'MACHINE', title: `agent ${name} is full`, reason: full },
+        "Free that resource, but delete nothing in the agent's work directory, which holds the volumes. The agent then accepts tasks again.",
+      ),
     );
   if (firewallBlock !== undefined)
+    causes.blocked.set(
+      id,
+      add(
+        'blocked',
+        { cause: 'FIREWALL', title: `a firewall blocks the containers on ${name}`, reason: firewallBlock.found },
+        `On ${name}, ${firewallBlock.remedy}.`,
+      ),
+    );
+  if (stuckSinceUnixMs !== undefined) {
+    const fields = { cause: 'LAUNCHES', title: `agent ${name} is stuck`, reason: STUCK_AGENT_REASON } as const;
+    causes.stuck.set(id, add('stuck', fields, STUCK_AGENT_REMEDY));
+  }
+  for (const { containers, path } of abandonedWorkDirs)
     add(
-      'blocked',
-      { cause: 'FIREWALL', title: `a firewall blocks the containers on ${name}`, reason: firewallBlock.found },
-      `On ${name}, ${firewallBlock.remedy}.`,
+      `abandoned${path}`,
+      {
+        cause: 'MACHINE',
+        title: `containers of another work directory run on ${name}`,
+        reason: `no agent manages ${formatCountWithNoun(containers, 'container')} of ${path}, so a task may be running twice`,
+      },
+      `To stop them, stop the agent on ${name}, run its command once with "${sh`--work-dir ${path} --recover cleanup`}", and start it as usual. If that directory belongs to a second agent, start that agent instead.`,
     );
 }

@@ -7,7 +7,8 @@
  */
 
 import { shallowMerge } from '../../../base/merged.js';
-import { launchTimeoutMessage } from '../../api/messages/launch-timeout.js';
+import { isDownloadMessage } from '../../../wire/download-progress.js';
+import { describeLaunchStall, launchTimeoutMessage } from '../../api/messages/launch-timeout.js';
 import { findCheckDelegatedToAgent } from '../../placement/task/check-targets.js';
 import { formatInstanceId } from '../../records/instance-id.js';
 import {
@@ -208,7 +209,9 @@ function abandonLaunch(context: ServicesContext, appEntry: AppEntry, instance: I
     agentId: place?.agentId,
     host: place?.host ?? '',
     state: 'TASK_KILLED',
-    message: launchTimeoutMessage(context.launchTimeoutMs, task?.message),
+    message: launchTimeoutMessage(
+      describeLaunchStall(context.launchTimeoutMs, isDownloadMessage(task?.message) ? task.message : undefined),
+    ),
     version: configId,
     at: context.now.unixMs,
   };

@@ -141,6 +141,8 @@ export type JobEffect = {
 export interface JobsView {
   readonly queue: QueueView;
   readonly jobs: ReadonlyMap<string, Job>;
+  /** The runs and members whose task is being killed because its launch timed out, each with a description. */
+  readonly stalls: ReadonlyMap<string, string>;
   /** Returns the active runs, then the finished ones, newest first. */
   runsOf(jobId: string): readonly Run[];
   /** Returns an active or finished run. */

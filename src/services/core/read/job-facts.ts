@@ -22,7 +22,15 @@ export function jobFactsOf(jobs: JobsView, { spec }: Job): JobFacts {
  */
 export function runFactsOf(jobs: JobsView, run: Run): RunFacts {
   const queued = jobs.queue.findWithoutPosition(run.id);
-  return { ...run, queued: queued && { ...queued, reason: redactWaitReason(queued.reason, () => false) } };
+  const stall = findStall(jobs, run);
+  return { ...run, stall, queued: queued && { ...queued, reason: redactWaitReason(queued.reason, () => false) } };
+}
+
+/** Describes a launch of the run or of a member that has timed out, and whose task has not terminated yet. */
+export function findStall(jobs: JobsView, { id, members }: Run): string | undefined {
+  if (members === undefined || jobs.stalls.size === 0) return jobs.stalls.get(id);
+  const stalled = [...jobs.activeMembersOf(id).values()].find((member) => jobs.stalls.has(member.id));
+  return stalled && jobs.stalls.get(stalled.id);
 }
 
 /**

@@ -62,6 +62,7 @@ const BATCH_MS = 5_000;
 
 const NO_JOBS: JobsView = {
   jobs: new Map(),
+  stalls: new Map(),
   queue: { list: () => [], find: () => undefined, findWithoutPosition: () => undefined },
   runsOf: () => [],
   findRun: () => undefined,

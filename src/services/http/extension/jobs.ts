@@ -133,7 +133,7 @@ export function buildJobReport(request: ApiRequest, job: Job, queue: VisibleQueu
 }
 
 export function buildRunReport(run: Run, queue: VisibleQueue): RunReport {
-  const facts = { ...run, queued: isRunFinished(run) ? undefined : queue.find(run.id) };
+  const facts = { ...run, queued: isRunFinished(run) ? undefined : queue.find(run.id), stall: queue.stallOf(run) };
   return { ...facts, activity: queue.activityOf(run), verdict: judgeRun(facts) };
 }
 

@@ -5,7 +5,7 @@
 
 import { labelOfJob } from '../../../wire/job-label.js';
 import type { QueueEntry, RunActivity } from '../../api/reports.js';
-import { HIDDEN_WORK, redactWaitReason } from '../../core/read/job-facts.js';
+import { findStall, HIDDEN_WORK, redactWaitReason } from '../../core/read/job-facts.js';
 import { isRunFinished, type Run } from '../../records/jobs.js';
 import type { QueuedRun } from '../../records/queues.js';
 import { jobIdFromRunId } from '../../records/run-id.js';
@@ -77,6 +77,11 @@ export class VisibleQueue {
   activityOf(run: Run): RunActivity | undefined {
     const { jobs, view } = this.request.services;
     return describeActivity(run, jobs, view.usage.get(run.jobId));
+  }
+
+  /** The caller must be allowed to see `run`. */
+  stallOf(run: Run): string | undefined {
+    return findStall(this.request.services.jobs, run);
   }
 
   #redact(entry: QueuedRun): QueuedRun | undefined {

@@ -44,7 +44,7 @@ export function agentDetails(row: AgentRow, match: Omit<AgentFindMatch, 'agent'>
       row.displayName === undefined ? ['Host', agent.hostname, 'headline'] : ['Advertised as', agent.hostname],
       ['Machine', agent.machine_name, 'headline'],
       ['State', agentStateName(agent), 'headline'],
-      ['Full', agent.full, 'headline'],
+      [agent.stuck ? 'Stuck' : 'Full', agent.full, 'headline'],
       ['Since', timeSpan(agent.since), 'headline'],
       ['Registered', timeSpan(agent.registered_at)],
       ['Address', codeSpan(agentAddress(agent))],

@@ -14,7 +14,7 @@ import { SEVERITY_JSON_FIELDS } from '../health/severity-json.js';
 import { type JsonField, jsonEnumField, jsonField } from '../json.js';
 import type { AgentRow } from '../rows.js';
 
-const STATES = [...api.Agent_State.numberOf.keys(), 'FULL'];
+const STATES = [...api.Agent_State.numberOf.keys(), 'FULL', 'STUCK'];
 
 export const AGENT_FIELDS: readonly Field<AgentRow>[] = [
   problemsFirstSortField(({ agent }) => agent.since),

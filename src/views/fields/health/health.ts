@@ -48,14 +48,15 @@ const AGENT_HEALTH: Readonly<Record<api.Agent_State, HealthAssessment>> = {
   DEACTIVATED: { severity: 'waiting', note: 'deactivated' },
 };
 
-export function assessAgentHealth({ full, silent_since, state }: api.Agent): HealthAssessment {
+export function assessAgentHealth({ full, silent_since, state, stuck }: api.Agent): HealthAssessment {
   if (silent_since !== undefined) return { severity: 'bad', note: 'not responding' };
-  if (full !== undefined) return { severity: 'bad', note: 'no room' };
+  if (full !== undefined) return { severity: 'bad', note: stuck ? 'launches hang' : 'no room' };
   return AGENT_HEALTH[state];
 }
 
-/** Returns the agent's display state. FULL is not a wire state, because older clients would not recognize it. */
-export function agentStateName({ full, state }: api.Agent): string {
+/** Returns the agent's display state. FULL and STUCK are not wire states, because older clients would not recognize them. */
+export function agentStateName({ full, state, stuck }: api.Agent): string {
+  if (stuck === true) return 'STUCK';
   return full === undefined ? state : 'FULL';
 }
 

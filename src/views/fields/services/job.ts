@@ -70,7 +70,7 @@ export function runProgressText(run: Run): string {
 }
 
 /** Whether a task is placed. Until it ends, any recorded exit status or failure is that of the previous task. */
-function hasLiveTask({ state }: Pick<Run, 'state'>): boolean {
+export function hasLiveTask({ state }: Pick<Run, 'state'>): boolean {
   return state === 'starting' || state === 'running';
 }
 

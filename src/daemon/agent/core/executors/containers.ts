@@ -96,7 +96,8 @@ function onCommandRunning(context: TaskContext, container: ContainerRun, descrip
   container.pendingRunning = isBlocking ? { description } : undefined;
   if (!isBlocking) reportRunning(context, container, description);
   for (const task of listContainerTasks(context.state, container))
-    if (isBlocking) reportTaskStatus(context, task, { state: 'TASK_STARTING', source: 'SOURCE_EXECUTOR', message });
+    if (isBlocking)
+      reportTaskStatus(context, task, { state: 'TASK_STARTING', source: 'SOURCE_EXECUTOR', message, launchWait: {} });
     else startChecks(context, task);
 }
 

@@ -6,7 +6,9 @@
 import { assertPresent } from '../../../../base/assert.js';
 import { filterCheckpointedResources } from '../../../../offers/resources/checkpointed.js';
 import { Resources } from '../../../../offers/resources/resources.js';
+import { isDownloadMessage } from '../../../../wire/download-progress.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
+import { formatLaunchWait, type LaunchWait, launchWaitLabel, parseLaunchWait } from '../../../../wire/launch-wait.js';
 import { withSecretValues } from '../../../../wire/secret-references.js';
 import { hasCapability } from '../../../../wire/validation/framework-info.js';
 import { DOWNLOAD_PROGRESS_INTERVAL_MS, EXECUTOR_REGISTRATION_TIMEOUT_MS } from '../limits.js';
@@ -105,7 +107,12 @@ export function findMissingResourcesOutcome(
  * Keeps a launch from timing out while its downloads advance. A custom executor's registration timeout restarts. Other tasks report TASK_STARTING
  * with the progress once they have waited for an interval, so that their scheduler can restart its own timeout.
  */
-export function onDownloadProgress(context: TaskContext, containerId: string, message: string): void {
+export function onDownloadProgress(
+  context: TaskContext,
+  containerId: string,
+  message: string,
+  launchWait?: LaunchWait,
+): void {
   const { now, state, streams } = context;
   const container = state.liveContainers.get(containerId);
   if (container?.phase !== 'launching' || container.kill !== undefined) return;
@@ -120,8 +127,17 @@ export function onDownloadProgress(context: TaskContext, containerId: string, me
     const ageMs = Math.abs(now.unixMs - (last === undefined ? task.launchedAtMs : last * 1000));
     const isWaiting = task.state === 'TASK_STAGING' || task.state === 'TASK_STARTING';
     if (isWaiting && ageMs >= DOWNLOAD_PROGRESS_INTERVAL_MS && streams.countOf(task.frameworkId, task.taskId) === 0)
-      reportTaskStatus(context, task, { state: 'TASK_STARTING', source: 'SOURCE_EXECUTOR', message });
+      reportTaskStatus(context, task, { state: 'TASK_STARTING', source: 'SOURCE_EXECUTOR', message, launchWait });
   }
+}
+
+/** Reports why a launch has not finished. A cause is reported only once, because each status restarts the scheduler's timeout. */
+export function onLaunchWaiting(context: TaskContext, containerId: string, wait: LaunchWait): void {
+  const container = context.state.liveContainers.get(containerId);
+  const last = container && listContainerTasks(context.state, container)[0]?.statuses.at(-1);
+  const reported = parseLaunchWait(last) ?? (isDownloadMessage(last?.message) ? {} : undefined);
+  const isNew = reported === undefined || launchWaitLabel(reported).value !== launchWaitLabel(wait).value;
+  if (isNew) onDownloadProgress(context, containerId, formatLaunchWait(wait), wait);
 }
 
 /** Starts or restarts the registration timeout. As in Mesos, it includes the time to create the container. */

@@ -57,6 +57,11 @@ export function setFirewallBlock(context: AgentStepContext, block: link.Firewall
   if (context.state.registered) sendWhenDurable(context, { update_agent: buildUpdateAgentMessage(context) });
 }
 
+export function setAbandonedWorkDirs(context: AgentStepContext, workDirs: readonly link.AbandonedWorkDir[]): void {
+  context.state.abandonedWorkDirs = workDirs;
+  if (context.state.registered) sendWhenDurable(context, { update_agent: buildUpdateAgentMessage(context) });
+}
+
 export function setLimitReadings(context: AgentStepContext, readings: readonly LimitReading[]): void {
   context.state.limitReadings = readings;
   if (context.state.registered) sendWhenDurable(context, { update_agent: buildUpdateAgentMessage(context) });
@@ -74,6 +79,7 @@ export function buildUpdateAgentMessage({ state }: AgentStepContext): link.Updat
     ...(state.full === undefined ? {} : { full: state.full }),
     ...(state.unansweredPorts && { unanswered_ports: [...state.unansweredPorts] }),
     ...(state.firewallBlock && { firewall_block: state.firewallBlock }),
+    ...(state.abandonedWorkDirs && { abandoned_work_dirs: [...state.abandonedWorkDirs] }),
     ...(state.limitReadings && { limit_readings: [...state.limitReadings] }),
   };
 }

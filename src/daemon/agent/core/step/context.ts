@@ -68,6 +68,7 @@ export interface AgentState {
   full: string | undefined;
   unansweredPorts?: readonly PrivatePort[];
   firewallBlock?: link.FirewallBlock | undefined;
+  abandonedWorkDirs?: readonly link.AbandonedWorkDir[];
   /** The identities that are on disk. Undefined until the shell has read them. */
   volumeIdentities?: Identities;
   hasUnreportedVolumes?: boolean;

@@ -10,6 +10,7 @@ import { requestedNonHostNetworks } from '../../../../runtime/validation/own-net
 import { failureCauseLabel, MISSING_PLATFORM_LABEL, unavailableRegistryLabel } from '../../../../wire/failure-cause.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
 import { withIgnoredFieldLabels } from '../../../../wire/ignored-fields.js';
+import { launchWaitLabel } from '../../../../wire/launch-wait.js';
 import { buildNoticeLabels } from '../../../../wire/task-notices.js';
 import { isTerminal } from '../../../../wire/task-state.js';
 import { buildGpuIndexesLabels, buildKillUsageLabels, buildRunUsageLabels } from '../../../../wire/usage.js';
@@ -40,6 +41,7 @@ export function reportTaskStatus(context: TaskContext, task: TaskRun, reported: 
   if (reported.unavailableRegistry !== undefined && status.state === 'TASK_FAILED')
     labels.push(unavailableRegistryLabel(reported.unavailableRegistry));
   if (reported.lacksPlatform && status.state === 'TASK_FAILED') labels.push(MISSING_PLATFORM_LABEL);
+  if (reported.launchWait !== undefined) labels.push(launchWaitLabel(reported.launchWait));
   if (task.refusedVolumes !== undefined && isTerminal(status.state))
     labels.push({ key: REFUSED_VOLUMES_LABEL, value: JSON.stringify(task.refusedVolumes) });
   labels.push(...buildRunUsageLabels(task.taskId, reported.usage));

@@ -5,6 +5,7 @@
 import type { ContainerTermination } from '../../../../runtime/containerizer.js';
 import type { ReportedCause } from '../../../../wire/failure-cause.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
+import type { LaunchWait } from '../../../../wire/launch-wait.js';
 import type { RunUsage } from '../../../../wire/usage.js';
 import type { KillIntent } from '../model/container-run.js';
 import { describeWaitStatus, isSuccess } from './wait-status.js';
@@ -18,6 +19,7 @@ export interface TaskOutcome {
   readonly limitation?: mesos.TaskResourceLimitation | undefined;
   readonly data?: Uint8Array | undefined;
   readonly failureCause?: ReportedCause | undefined;
+  readonly launchWait?: LaunchWait | undefined;
   readonly lacksPlatform?: boolean | undefined;
   readonly unavailableRegistry?: string | undefined;
   /** The grace period that expired before SIGKILL. See `TaskNotices`. */

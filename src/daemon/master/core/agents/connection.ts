@@ -6,6 +6,7 @@
 import { publishChange } from '../events/publish.js';
 import type { AgentRecord } from '../model/agent.js';
 import { rescindAgentOffers } from '../offers/inverse-offers.js';
+import { rescindOffer } from '../offers/outstanding-offers.js';
 import type { ConnectionId } from '../protocol.js';
 import type { Context } from '../step/context.js';
 import type { AgentChannelState } from '../step/state.js';
@@ -76,4 +77,16 @@ export function handleLinkClosed(context: Context, connectionId: ConnectionId): 
     context.outbox.log('warn', 'agent disconnected', { agentId: agent.id });
     disconnectAgent(context, agent);
   }
+}
+
+/** Pauses or resumes the offers of an agent whose host has changed its condition, and publishes that change. */
+export function applyActivity(context: Context, agent: AgentRecord, wasActive: boolean): void {
+  if (wasActive && !agent.active) {
+    context.allocator.deactivateAgent(agent.id);
+    for (const offer of agent.offers.values()) rescindOffer(context, offer);
+  } else if (agent.active && !wasActive) {
+    context.allocator.activateAgent(agent.id);
+    context.allocation.requestNow(context.now.monotonicMs, agent.id);
+  }
+  publishChange(context, { type: 'agent-changed', agentId: agent.id, reason: 'CHANGED' });
 }

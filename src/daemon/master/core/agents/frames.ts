@@ -9,14 +9,13 @@ import type * as link from '../../../../wire/gen/mesoctl-link.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
 import { isShortOfMemory, MAX_NODE_READINGS } from '../../../../wire/monitored-limits.js';
 import { MAX_UNANSWERED_PORTS } from '../../../../wire/scopes.js';
-import { isTerminal } from '../../../../wire/task-state.js';
+import { isStarting, isTerminal } from '../../../../wire/task-state.js';
 import { sendToAgent } from '../events/agent.js';
 import { sendStatusUpdate, sendToFramework } from '../events/framework.js';
 import { publishChange } from '../events/publish.js';
 import { removeDetachedFrameworkIfDone } from '../frameworks/removal.js';
 import type { AgentRecord } from '../model/agent.js';
 import { privatePortKey } from '../model/private-port-table.js';
-import { rescindOffer } from '../offers/outstanding-offers.js';
 import { handleOperationUpdate } from '../operations/lifecycle.js';
 import { updateAgentTotal } from '../operations/totals.js';
 import type { MasterEvent } from '../protocol.js';
@@ -26,6 +25,7 @@ import { shouldAutoAcknowledge } from '../tasks/detached-tasks.js';
 import { handlePrivatePortsApplied } from '../tasks/private-ports.js';
 import { applyTaskStatusUpdate, clearPendingKill, completeTask } from '../tasks/tasks.js';
 import { getOrOpenChannel } from './channels.js';
+import { applyActivity } from './connection.js';
 import { removeAgent } from './departure.js';
 import { resolveDuplicateChecks } from './duplicate-ids.js';
 import { handleExecutorExited, removeRejectedExecutor } from './executors.js';
@@ -35,6 +35,8 @@ import { handleReregister } from './reregistration.js';
 import { handleTaskResized } from './resizes.js';
 import { handleUsageReport } from './usage-reports.js';
 import { handleVolumeReport } from './volume-reports.js';
+
+const MAX_ABANDONED_WORK_DIRS = 10;
 
 type FrameEvent = Extract<MasterEvent, { kind: 'agent-frame' }>;
 
@@ -108,7 +110,10 @@ function handleStatusUpdate(context: Context, agent: AgentRecord, update: link.S
     return;
   }
   context.counters.add(framework.connected ? 'valid_status_updates' : 'invalid_status_updates');
+  const before = task.state;
   applyTaskStatusUpdate(context, framework, task, status, latest_state);
+  const hasCompleted = isStarting(before) ? !isStarting(task.state) : task.state === 'TASK_KILLED';
+  if (hasCompleted && task.state !== before) agent.lastCompletedMs = context.now.monotonicMs;
   const isOurs = shouldAutoAcknowledge(context, framework, task, status);
   if (isOurs) acknowledge(context, agent, update);
   if (!task.isTerminal) return;
@@ -189,6 +194,7 @@ function handleUpdateAgent(context: Context, agent: AgentRecord, update: link.Up
   updateAgentTotal(context, agent, Resources.of(given));
   updateResourcePressure(context, agent, update.full);
   agent.firewallBlock = update.firewall_block;
+  agent.abandonedWorkDirs = update.abandoned_work_dirs?.slice(0, MAX_ABANDONED_WORK_DIRS);
   // The rules of the port's own agent show whether it withholds the admission of this one.
   agent.unansweredPorts = update.unanswered_ports
     ?.slice(0, MAX_UNANSWERED_PORTS)
@@ -216,12 +222,5 @@ function updateResourcePressure(context: Context, agent: AgentRecord, full: stri
       agentId: agent.id,
       reason: full,
     });
-  if (wasActive && !agent.active) {
-    context.allocator.deactivateAgent(agent.id);
-    for (const offer of agent.offers.values()) rescindOffer(context, offer);
-  } else if (agent.active && !wasActive) {
-    context.allocator.activateAgent(agent.id);
-    context.allocation.requestNow(context.now.monotonicMs, agent.id);
-  }
-  publishChange(context, { type: 'agent-changed', agentId: agent.id, reason: 'CHANGED' });
+  applyActivity(context, agent, wasActive);
 }

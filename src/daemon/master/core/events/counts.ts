@@ -11,10 +11,10 @@ export function updateCountersForChange(context: Context, change: StateChange): 
     case 'task-added':
     case 'task-moved':
     case 'task-evicted':
-      taskEvidence.update(change.task);
+      taskEvidence.update(change.task, now.monotonicMs);
       return;
     case 'task-updated':
-      taskEvidence.update(change.task);
+      taskEvidence.update(change.task, now.monotonicMs);
       // Record every changed status instead of testing `becameTerminal`: a task can be marked terminal before its
       // terminal status, which carries the failure cause, arrives.
       if (change.isChanged) taskEvidence.onStatus(change.task, change.status, now.unixMs);

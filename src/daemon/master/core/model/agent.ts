@@ -99,6 +99,10 @@ export class AgentRecord extends AllocationOwner implements AgentView {
   deactivatedSinceUnixMs: number | undefined;
   /** When the machine ran out of a resource. Undefined while it has not. */
   fullSinceUnixMs: number | undefined;
+  stuckSinceUnixMs: number | undefined;
+  /** When the agent last completed a launch or a kill, on the monotonic clock. */
+  lastCompletedMs = Number.NEGATIVE_INFINITY;
+  abandonedWorkDirs: AgentView['abandonedWorkDirs'];
   unansweredPorts: AgentView['unansweredPorts'];
   firewallBlock: AgentView['firewallBlock'];
   limitReadings: AgentView['limitReadings'];
@@ -239,7 +243,7 @@ export class AgentRecord extends AllocationOwner implements AgentView {
   }
   get active(): boolean {
     const isWanted = !this.deactivated && !this.awaitsReregistration && this.machine?.mode !== 'DOWN';
-    return this.connected && isWanted && this.full === undefined;
+    return this.connected && isWanted && this.full === undefined && this.stuckSinceUnixMs === undefined;
   }
   get unavailability(): mesos.Unavailability | undefined {
     return this.machine?.unavailability;

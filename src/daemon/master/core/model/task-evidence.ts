@@ -1,12 +1,12 @@
-/** Indexes unready, failed, refused and lost tasks, so that problem detection never scans all tasks. */
+/** Indexes unready, killed, failed, refused and lost tasks, so that problem detection never scans all tasks. */
 
 import { isBuiltInFrameworkId } from '../../../../wire/app-reservations.js';
 import { findUnavailableRegistry } from '../../../../wire/failure-cause.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
-import { isStarting, isTaskFailure } from '../../../../wire/task-state.js';
+import { isStarting, isTaskFailure, isTerminal } from '../../../../wire/task-state.js';
 import { trimOldest } from './bounded-history.js';
 import { truncate } from './call-log.js';
-import type { TaskEvidenceView, TaskFailureGroup, TaskView } from './view.js';
+import type { AgentView, TaskEvidenceView, TaskFailureGroup, TaskView } from './view.js';
 
 export const FAILURE_WINDOW_SECONDS = 300;
 /** The number of similar failures at which a symptom becomes critical. Fewer are routine for batch work. */
@@ -27,16 +27,30 @@ interface Streak {
 
 export class TaskEvidence implements TaskEvidenceView {
   readonly unready = new Set<TaskView>();
+  /** The starting tasks, with the monotonic times at which each was added and last reported. */
+  readonly launches = new Map<TaskView, { readonly addedMs: number; reportedMs: number }>();
+  readonly kills = new Map<TaskView, { atUnixMs: number; grace: mesos.DurationInfo | undefined }>();
   readonly failures = new Map<string, TaskFailureGroup & { readonly counts: Map<number, number> }>();
   readonly registries = new Map<string, string>();
   readonly losses = new Map<string, Pick<TaskFailureGroup, 'agentId' | 'at'>>();
   readonly #streaks = new Map<string, Streak>();
 
-  update(task: TaskView): void {
+  update(task: TaskView, monotonicMs: number): void {
     const { location, state } = task;
     const isUnready = isStarting(state) || (state === 'TASK_RUNNING' && task.healthy === false);
     if (isUnready && location === 'live') this.unready.add(task);
     else this.unready.delete(task);
+    if (isStarting(state) && location === 'live')
+      this.launches.set(task, { addedMs: this.launches.get(task)?.addedMs ?? monotonicMs, reportedMs: monotonicMs });
+    else this.launches.delete(task);
+    if (location !== 'live' || isTerminal(state)) this.kills.delete(task);
+  }
+
+  /** Records a kill of a live task. Repeating it does not restart the grace period. */
+  onKill(task: TaskView, grace: mesos.DurationInfo | undefined, atUnixMs: number): void {
+    const earlier = this.kills.get(task);
+    if (earlier === undefined || (grace !== undefined && grace.nanoseconds !== earlier.grace?.nanoseconds))
+      this.kills.set(task, { atUnixMs, grace });
   }
 
   onStatus(task: TaskView, status: mesos.TaskStatus, unixMs: number): void {
@@ -95,6 +109,12 @@ export class TaskEvidence implements TaskEvidenceView {
   }
 }
 
+/** Whether an executor of the framework starts and stops the task, instead of the agent. */
+export function hasCustomExecutor({ allocations }: AgentView, { executorId, frameworkId }: TaskView): boolean {
+  const executor = executorId && allocations.get(frameworkId)?.executors.get(executorId.value);
+  return executor !== undefined && executor.info.type !== 'DEFAULT';
+}
+
 function streakKeyOf({ frameworkId, name }: Pick<TaskView, 'frameworkId' | 'name'>): string {
   return `${frameworkId}/${truncate(name, MAX_TEXT_LENGTH)}`;
 }
@@ -108,4 +128,9 @@ export function isRecentFailure({ at, loop }: TaskFailureGroup, now: number): bo
 export function appIdOfTask(taskId: string): string | undefined {
   const name = /^(.+)\.instance-/.exec(taskId)?.[1];
   return name && `/${name.replaceAll('_', '/')}`;
+}
+
+/** Returns the id of the job, if the task's id has the form of a run's or a member's. */
+export function jobIdOfTask(taskId: string): string | undefined {
+  return /^(.+)\.\d{8}T\d{6}Z(?:-[a-z0-9]+)?(?:_\d+)?\.\d+$/.exec(taskId)?.[1];
 }

@@ -9,7 +9,7 @@ import type { ClaimRequest } from '../../../../offers/claims/types.js';
 import type { Resources } from '../../../../offers/resources/resources.js';
 import type { AgentFeatures } from '../../../../wire/agent-features.js';
 import type * as maintenance from '../../../../wire/gen/maintenance.js';
-import type { FirewallBlock } from '../../../../wire/gen/mesoctl-link.js';
+import type { AbandonedWorkDir, FirewallBlock } from '../../../../wire/gen/mesoctl-link.js';
 import type { LimitReading } from '../../../../wire/gen/mesoctl-problems.js';
 import type { PrivatePort } from '../../../../wire/gen/mesoctl-scopes.js';
 import type { Identities } from '../../../../wire/gen/mesoctl-volumes.js';
@@ -89,6 +89,8 @@ export interface TaskFailureGroup extends Pick<TaskView, 'agentId' | 'frameworkI
 export interface TaskEvidenceView {
   /** The live tasks that are starting or unhealthy. */
   readonly unready: ReadonlySet<TaskView>;
+  /** The live tasks that are being killed. `grace` is undefined if the task's own grace period applies. */
+  readonly kills: ReadonlyMap<TaskView, { readonly atUnixMs: number; readonly grace: mesos.DurationInfo | undefined }>;
   readonly failures: ReadonlyMap<string, TaskFailureGroup>;
   /**
    * For each task that failed because an image registry was unavailable, that registry. Keyed by
@@ -170,7 +172,7 @@ export interface AgentView extends Revisioned {
   readonly connectionSinceUnixMs: number;
   /** When the first unanswered ping was sent. Set only if the link is open but nothing arrives, as after a power cut. */
   readonly silentSinceUnixMs: number | undefined;
-  /** Whether the agent can be offered: it is connected, not full, and not deactivated. */
+  /** Whether the agent can be offered: it is connected, neither full nor stuck, and not deactivated. */
   readonly active: boolean;
   /** Set while the agent is deactivated or draining at an operator's request. */
   readonly deactivation: AgentDeactivation | undefined;
@@ -179,6 +181,10 @@ export interface AgentView extends Revisioned {
   /** The resource that the machine has run out of, if any. While set, the agent accepts no tasks and is not offered. */
   readonly full: string | undefined;
   readonly fullSinceUnixMs: number | undefined;
+  /** Set while the agent completes neither launches nor kills. It is not offered meanwhile. */
+  readonly stuckSinceUnixMs: number | undefined;
+  /** Undefined in a filtered view. */
+  readonly abandonedWorkDirs: readonly AbandonedWorkDir[] | undefined;
   readonly firewallBlock: FirewallBlock | undefined;
   /** The agent's latest report, which is outdated while it is disconnected. Undefined if it sends none. */
   readonly volumeIdentities: Identities | undefined;

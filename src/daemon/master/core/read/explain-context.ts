@@ -51,6 +51,8 @@ function unavailabilityOf(agent: AgentView): AgentBlocker | undefined {
   if (machine?.mode === 'DOWN') return maintenanceOf(machine);
   if (deactivation === undefined && agent.full !== undefined)
     return { code: 'FULL', state: agent.full, sinceUnixMs: agent.fullSinceUnixMs };
+  if (deactivation === undefined && agent.stuckSinceUnixMs !== undefined)
+    return { code: 'FULL', state: 'STUCK', sinceUnixMs: agent.stuckSinceUnixMs };
   if (deactivation === undefined) return agent.active ? undefined : { code: 'UNREACHABLE', state: 'REACTIVATED' };
   const drain = deactivation.drain?.state;
   const sinceUnixMs = agent.deactivatedSinceUnixMs;

@@ -13,6 +13,7 @@ import type { Identities } from '../../../../wire/gen/mesoctl-volumes.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
 import { int64ToNumber } from '../../../../wire/int64.js';
 import { isDetachedCliLaunch } from '../../../../wire/launch-label.js';
+import { STUCK_AGENT_REASON } from '../../../../wire/launch-wait.js';
 import { isShortOfMemory } from '../../../../wire/monitored-limits.js';
 import { hasPendingOperations } from '../model/operation.js';
 import { ResourceTally } from '../model/tally.js';
@@ -61,6 +62,8 @@ export function toApiAgent(view: AgentTables, agentId: string): api.Agent | unde
 function registeredAgent(agent: AgentView): api.Agent {
   const { info, total } = agent;
   const reserved = total.reserved();
+  const isWanted = agent.connected && agent.deactivation === undefined;
+  const isStuck = agent.stuckSinceUnixMs !== undefined;
   return {
     agent_id: { value: agent.id },
     state: toApiAgentState(agent),
@@ -86,7 +89,8 @@ function registeredAgent(agent: AgentView): api.Agent {
     has_pending_operations: hasPendingOperations(agent) || undefined,
     revocable: someAmounts(total.revocable()),
     usage: toApiAgentUsage(agent),
-    full: agent.connected && agent.deactivation === undefined ? agent.full : undefined,
+    full: isWanted ? (agent.full ?? (isStuck ? STUCK_AGENT_REASON : undefined)) : undefined,
+    stuck: (isWanted && isStuck && agent.full === undefined) || undefined,
   };
 }
 
@@ -105,9 +109,9 @@ export function agentMesoctlVersion({ mesoctlVersion }: AgentView): string {
 }
 
 /** Returns the extension API state of a registered agent. */
-export function toApiAgentState({ connected, deactivation, full }: AgentView): api.Agent_State {
+export function toApiAgentState({ connected, deactivation, full, stuckSinceUnixMs }: AgentView): api.Agent_State {
   if (!connected) return 'DISCONNECTED';
-  if (deactivation === undefined) return full === undefined ? 'ACTIVE' : 'DEACTIVATED';
+  if (deactivation === undefined) return (full ?? stuckSinceUnixMs) === undefined ? 'ACTIVE' : 'DEACTIVATED';
   const drain = deactivation.drain?.state;
   return drain === 'DRAINING' || drain === 'DRAINED' ? drain : 'DEACTIVATED';
 }
@@ -115,7 +119,7 @@ export function toApiAgentState({ connected, deactivation, full }: AgentView): a
 function stateSince(agent: AgentView): number {
   const { connected, connectionSinceUnixMs, deactivatedSinceUnixMs, fullSinceUnixMs } = agent;
   if (!connected) return connectionSinceUnixMs;
-  return Math.max(connectionSinceUnixMs, deactivatedSinceUnixMs ?? fullSinceUnixMs ?? 0);
+  return Math.max(connectionSinceUnixMs, deactivatedSinceUnixMs ?? fullSinceUnixMs ?? agent.stuckSinceUnixMs ?? 0);
 }
 
 function recoveredAgent(agentId: string, info: mesos.AgentInfo, electedAtUnixMs: number | undefined): api.Agent {

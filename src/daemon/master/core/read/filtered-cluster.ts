@@ -158,6 +158,7 @@ export const filterAgent = defineFilteredView<AgentView, ViewAuthorizer>()(
       'deactivatedSinceUnixMs',
       'full',
       'firewallBlock',
+      'stuckSinceUnixMs',
     ] as const),
     ...(['fullSinceUnixMs', 'drainStartUnixMs', 'machine', 'registeredAtUnixMs', 'reregisteredAtUnixMs'] as const),
   ],
@@ -165,6 +166,7 @@ export const filterAgent = defineFilteredView<AgentView, ViewAuthorizer>()(
     info: ({ info }, authorizer) => authorizer.agentInfo(info),
     limitReadings: () => undefined,
     unansweredPorts: () => undefined,
+    abandonedWorkDirs: () => undefined,
     volumeIdentities: ({ volumeIdentities: report }, authorizer) =>
       report && {
         volumes: report.volumes?.filter(({ role }) => authorizer.seesRole(role)),
@@ -249,6 +251,7 @@ const wrapCluster = defineFilteredView<Omit<MasterView, 'maintenanceSchedule'>, 
     // Failures are visible under the same rule as in the list of problems.
     taskEvidence: ({ taskEvidence }, authorizer) => ({
       unready: new Set<TaskView>(),
+      kills: new Map(),
       registries: new Map(),
       losses: new Map(),
       failures: new FilteredMap(taskEvidence.failures, (group) =>

@@ -49,6 +49,7 @@ export function killLiveTask(context: Context, task: TaskRecord, kill_policy: me
   if (!task.isTerminal) {
     const kills = agent.pendingKills.get(frameworkId) ?? new Map();
     agent.pendingKills.set(frameworkId, kills.set(task.id, kill_policy));
+    context.taskEvidence.onKill(task, kill_policy?.grace_period, context.now.unixMs);
   }
   const { framework_id, task_id } = taskReference(task);
   if (sendToAgent(context, agent, { kill_task: { framework_id, task_id, kill_policy } })) return;

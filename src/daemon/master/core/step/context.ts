@@ -51,6 +51,8 @@ export class Context {
   readonly counters = new Counters();
   readonly eventCounters = new EventCounters();
   readonly taskEvidence = new TaskEvidence();
+  readonly stuckAgents = new Set<AgentRecord>();
+  isStuckCheckArmed = false;
   readonly watchers = new Watchers();
   readonly allocation: AllocationSchedule;
   readonly removals: AgentRemovalRateLimiter;

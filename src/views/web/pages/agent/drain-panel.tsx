@@ -11,7 +11,7 @@ const POLL_INTERVAL_MS = 1_000;
 
 /** Polls while the agent is out of service. `state` is undefined if the agent has left the cluster. */
 export function useDrainProgress(agentId: string, state: string | undefined): DrainProgress | undefined {
-  const isPolled = state !== undefined && state !== 'ACTIVE' && state !== 'FULL';
+  const isPolled = state !== undefined && !['ACTIVE', 'FULL', 'STUCK'].includes(state);
   const isPaused = useIsPaused();
   const [polls, setPolls] = useState(0);
   const response = useRequest(isPolled ? { ask: 'drainProgress', agentId } : undefined, polls);
