@@ -27,6 +27,8 @@ export interface SchedulerAgent extends AgentSupport {
   readonly isDraining: boolean;
   /** The exhausted host resource, if that is the only reason for `isDraining`. */
   readonly full?: string | undefined;
+  /** Whether `full` means that its launches hang. Its running tasks are then unaffected. */
+  readonly isStuck?: boolean | undefined;
   /**
    * Set if the agent failed to create a sandbox. While `avoided`, it gets no tasks. After that backoff it is
    * `on-trial`: other agents are preferred until a task starts on it or the failure expires.

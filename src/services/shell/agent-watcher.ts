@@ -169,6 +169,7 @@ export class AgentWatcher {
       total: totalOf(agent),
       isDraining: UNSCHEDULABLE_STATES.has(state),
       full: agent.full,
+      isStuck: agent.stuck,
       isShortOfMemory: agent.short_of_memory,
       isAway: AWAY.has(state) || undefined,
       silentSince: agent.silent_since === undefined ? undefined : agent.silent_since * 1000,

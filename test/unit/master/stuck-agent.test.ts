@@ -91,11 +91,37 @@ describe('an agent that answers pings', () => {
     expect(isOffered()).toBe(true);
   });
 
-  it('is not stuck if its release never confirms slow launches', () => {
-    const { advance, isOffered, launch } = start({}, null);
-    launch(['a']);
+  it.each([null, '0.2.0+3091195'])('is not stuck if its release, %s, never confirms slow launches', (version) => {
+    const { advance, isOffered, launch, problems } = start(BUILT_IN, version);
+    launch([RUN]);
     advance(120);
     expect(isOffered()).toBe(true);
+    expect(problems().flatMap(({ symptoms = [] }) => symptoms.map(({ code }) => code))).toEqual(['downloading']);
+  });
+
+  it.each([
+    [4, DOWNLOADING, true],
+    [3, SLOW, true],
+    [4, SLOW, false],
+  ])('and has %i pods whose sidecar waits for a container with %j', (pods, status, isStillOffered) => {
+    const { advance, agent, isOffered, scheduler, view } = start();
+    advance(1);
+    const offers = scheduler.takeOffers().filter(({ id }) => view.offers.has(id.value));
+    const names = FOUR.slice(0, pods);
+    const task = (id: string) => taskInfo({ agent_id: { value: agent.id } }, id, { resources: cpusMem(0.1, 32) });
+    const groups = names.map((name): mesos.Offer_Operation => {
+      const resources = [...cpusMem(0.1, 32), { name: 'disk', type: 'SCALAR', scalar: { value: 10 } } as const];
+      const executor = { executor_id: { value: name }, type: 'DEFAULT', resources } as const;
+      const tasks = [task(`${name}-main`), task(`${name}-sidecar`)];
+      return { type: 'LAUNCH_GROUP', launch_group: { executor, task_group: { tasks } } };
+    });
+    scheduler.accept(offers, groups, { refuse_seconds: 0 });
+    for (const name of names) {
+      agent.update(`${name}-main`, 'TASK_STARTING', status);
+      agent.update(`${name}-sidecar`, 'TASK_STARTING');
+    }
+    advance(120);
+    expect(isOffered()).toBe(isStillOffered);
   });
 });
 
@@ -166,4 +192,25 @@ describe('a task that does not stop', () => {
     advance(1);
     expect(problems()).toEqual([]);
   });
+});
+
+it.each([
+  ['MESOS', ['not-stopped']],
+  ['DOCKER', []],
+] as const)('a %s task without a grace period of its own that does not stop has the symptoms %j', (type, codes) => {
+  const { advance, launch, problems, scheduler } = start();
+  const docker = type === 'DOCKER' ? { image: 'db' } : undefined;
+  launch(['a'], { state: 'TASK_RUNNING' }, { container: { type, docker } });
+  scheduler.kill('a');
+  advance(120);
+  expect(problems().map(({ symptoms }) => symptoms?.[0]?.code)).toEqual(codes);
+});
+
+it('abandoned containers are hidden from an account that is restricted to a role', () => {
+  const { advance, agent, problems, term, view } = start();
+  Object.assign(view.agents.get(agent.id) ?? {}, { abandonedWorkDirs: [{ path: '/old', containers: 2 }] });
+  advance(1);
+  advance(20);
+  expect(problems()).toHaveLength(1);
+  expect(renderProblems(term.open.values(), viewerOfRole('*'))).toEqual([]);
 });

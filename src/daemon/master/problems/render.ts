@@ -38,6 +38,8 @@ export function renderProblem(problem: Problem, viewer?: ProblemViewer): Problem
   const omitted = (problem.omitted ?? []).filter((group) => viewer?.(group) !== false);
   const visible = [...symptoms, ...omitted];
   const isPublic = cause === 'MASTER' || cause === 'MACHINE';
+  // This problem names a directory of the host, and counts the containers of all roles.
+  if (viewer !== undefined && problem.id.startsWith('abandoned/')) return undefined;
   if (viewer !== undefined && !isPublic && visible.length === 0) return undefined;
   const filtered = { ...problem, symptoms, omitted, impact: describeImpact({ ...problem, symptoms, omitted }) };
   const isCritical = visible.some(({ severity }) => severity === 'CRITICAL');

@@ -3,6 +3,7 @@
 import { groupBy } from '../../../base/group-by.js';
 import { formatCountWithNoun } from '../../../base/text/format.js';
 import { sh } from '../../../base/text/shell-word.js';
+import { usesDockerDaemon } from '../../../runtime/containerizer-names.js';
 import { isBuiltInFrameworkId } from '../../../wire/app-reservations.js';
 import { isDownloadMessage } from '../../../wire/download-progress.js';
 import type { ProblemSubject, Symptom } from '../../../wire/gen/mesoctl-problems.js';
@@ -10,7 +11,7 @@ import { HOST_PATH_REMEDY, parseLaunchWait } from '../../../wire/launch-wait.js'
 import { agentNameOf } from '../../../wire/machine-name.js';
 import { OVERDUE_THRESHOLD_SECONDS } from '../../../wire/overdue.js';
 import { isStarting } from '../../../wire/task-state.js';
-import { appIdOfTask, hasCustomExecutor, jobIdOfTask } from '../core/model/task-evidence.js';
+import { appIdOfTask, hasCustomExecutor, jobIdOfTask, reportsSlowLaunches } from '../core/model/task-evidence.js';
 import type { MasterView, TaskView } from '../core/model/view.js';
 import type { Observation } from './observation.js';
 
@@ -93,7 +94,11 @@ function listUnstoppedTasks({ now, view }: Observation): TaskView[] {
     if (agent?.connected !== true || isStarting(task.state)) return [];
     const lateSeconds = now - Math.max(atUnixMs, agent.connectionSinceUnixMs) / 1000 - OVERDUE_THRESHOLD_SECONDS;
     if (lateSeconds < 0 || hasCustomExecutor(agent, task)) return [];
-    return lateSeconds >= Number((grace ?? task.message.kill_policy?.grace_period)?.nanoseconds ?? 0) / 1e9 ? task : [];
+    const { container, kill_policy } = task.message;
+    const period = grace ?? kill_policy?.grace_period;
+    // The default grace period in Docker Engine depends on flags of the agent.
+    if (period === undefined && usesDockerDaemon(container)) return [];
+    return lateSeconds >= Number(period?.nanoseconds ?? 0) / 1e9 ? task : [];
   });
 }
 
@@ -102,7 +107,8 @@ function classify(view: MasterView, task: TaskView, code: AffectedTask['code']):
   const { agentId, frameworkId, id } = task;
   const status = code === 'not-started' ? task.lastStatus : undefined;
   const hostPath = parseLaunchWait(status)?.hostPath;
-  const isAgentStuck = code !== 'unhealthy' && view.agents.get(agentId)?.stuckSinceUnixMs !== undefined;
+  const agent = view.agents.get(agentId);
+  const isAgentStuck = code !== 'unhealthy' && agent?.stuckSinceUnixMs !== undefined;
   const common = { task, code, hostPath, isAgentStuck };
   if (!isBuiltInFrameworkId(frameworkId)) {
     const name = view.frameworks.get(frameworkId)?.info.name;
@@ -112,7 +118,9 @@ function classify(view: MasterView, task: TaskView, code: AffectedTask['code']):
   const jobId = jobIdOfTask(id);
   if (jobId !== undefined) {
     const subject = { kind: 'job', id: jobId };
-    return { ...common, subject, code: isDownloadMessage(status?.message) && !isAgentStuck ? 'downloading' : code };
+    const mayBeDownloading =
+      isDownloadMessage(status?.message) || (code === 'not-started' && agent !== undefined && !reportsSlowLaunches(agent));
+    return { ...common, subject, code: mayBeDownloading && !isAgentStuck ? 'downloading' : code };
   }
   const hasCause = code === 'not-stopped' || hostPath !== undefined || isAgentStuck;
   return hasCause ? { ...common, subject: { kind: 'app', id: appIdOfTask(id) ?? id } } : undefined;

@@ -7,7 +7,6 @@
  */
 
 import { shallowMerge } from '../../../base/merged.js';
-import { isDownloadMessage } from '../../../wire/download-progress.js';
 import { describeLaunchStall, launchTimeoutMessage } from '../../api/messages/launch-timeout.js';
 import { findCheckDelegatedToAgent } from '../../placement/task/check-targets.js';
 import { formatInstanceId } from '../../records/instance-id.js';
@@ -210,7 +209,7 @@ function abandonLaunch(context: ServicesContext, appEntry: AppEntry, instance: I
     host: place?.host ?? '',
     state: 'TASK_KILLED',
     message: launchTimeoutMessage(
-      describeLaunchStall(context.launchTimeoutMs, isDownloadMessage(task?.message) ? task.message : undefined),
+      describeLaunchStall(context.launchTimeoutMs, task?.state === 'TASK_STARTING' ? task.message : undefined),
     ),
     version: configId,
     at: context.now.unixMs,

@@ -205,7 +205,8 @@ function suspectDependency(view: ServicesView, app: App, since: number, now: num
 function suspectFullAgent(view: ServicesView, app: App): Suspect | undefined {
   for (const { spec } of dependenciesOf(view, app).filter((one) => isResidentApp(one.spec)))
     for (const { place } of view.instancesOf(spec.id).values()) {
-      if (place === undefined || view.agents.get(place.agentId)?.full === undefined) continue;
+      const agent = place && view.agents.get(place.agentId);
+      if (place === undefined || agent?.full === undefined || agent.isStuck === true) continue;
       return {
         clause: `, and its dependency ${workloadName(spec.id)} is on ${place.host}, which is full`,
         advice: {

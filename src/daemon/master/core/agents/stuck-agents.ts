@@ -9,7 +9,7 @@ import { parseLaunchWait } from '../../../../wire/launch-wait.js';
 import { OVERDUE_THRESHOLD_SECONDS } from '../../../../wire/overdue.js';
 import type { AgentRecord } from '../model/agent.js';
 import { hasPendingOperations } from '../model/operation.js';
-import { hasCustomExecutor } from '../model/task-evidence.js';
+import { hasCustomExecutor, reportsSlowLaunches } from '../model/task-evidence.js';
 import type { TaskView } from '../model/view.js';
 import type { Context } from '../step/context.js';
 import { applyActivity } from './connection.js';
@@ -38,16 +38,26 @@ export function scheduleStuckCheck(context: Context): void {
 
 /** Returns the launches that an agent has neither finished nor explained, and has not mentioned for a minute. */
 function findSilentLaunches({ now, state, taskEvidence }: Context): ReadonlyMap<AgentRecord, SilentLaunch[]> {
-  const silent = new Map<AgentRecord, SilentLaunch[]>();
-  for (const [task, launch] of taskEvidence.launches) {
+  const watched = [...taskEvidence.launches].flatMap(([task, launch]) => {
     const agent = state.agents.get(task.agentId);
-    // Agents of 0.1.0 report no version, and no slow launches.
-    if (agent?.mesoctlVersion === undefined) continue;
-    if (!agent.connected || agent.silentSinceUnixMs !== undefined) launch.reportedMs = now.monotonicMs;
-    if (now.monotonicMs - launch.reportedMs >= OVERDUE_THRESHOLD_SECONDS * 1000 && !isExplained(agent, task))
+    return agent !== undefined && reportsSlowLaunches(agent) ? { agent, launch, task } : [];
+  });
+  const explained = new Set(
+    watched.filter(({ agent, task }) => isExplained(agent, task)).map(({ task }) => executorKeyOf(task)),
+  );
+  const silent = new Map<AgentRecord, SilentLaunch[]>();
+  for (const { agent, launch, task } of watched) {
+    if (!agent.connected || agent.silentSinceUnixMs !== undefined || explained.has(executorKeyOf(task)))
+      launch.reportedMs = now.monotonicMs;
+    if (now.monotonicMs - launch.reportedMs >= OVERDUE_THRESHOLD_SECONDS * 1000)
       getOrInsert(silent, agent, () => []).push({ task, addedMs: launch.addedMs });
   }
   return silent;
+}
+
+/** The tasks of a group count as one launch, because none is reported as running until all have started. */
+function executorKeyOf({ agentId, executorId, frameworkId, id }: TaskView): string {
+  return `${agentId}/${frameworkId}/${executorId?.value ?? id}`;
 }
 
 function isExplained(agent: AgentRecord, task: TaskView): boolean {
@@ -60,7 +70,8 @@ function isExplained(agent: AgentRecord, task: TaskView): boolean {
 function isStuck(agent: AgentRecord, silent: readonly SilentLaunch[]): boolean {
   const recent = silent.filter(({ addedMs }) => addedMs >= agent.lastCompletedMs);
   if (recent.length === 0) return false;
-  if (agent.stuckSinceUnixMs !== undefined || silent.length >= FILE_SYSTEM_THREADS) return true;
+  const executors = new Set(silent.map(({ task }) => executorKeyOf(task)));
+  if (agent.stuckSinceUnixMs !== undefined || executors.size >= FILE_SYSTEM_THREADS) return true;
   // A working agent confirms a launch within seconds, unless it is already aborting it.
   return recent.some(
     ({ task }) => task.state === 'TASK_STAGING' && !agent.pendingKills.get(task.frameworkId)?.has(task.id),

@@ -109,6 +109,11 @@ export class TaskEvidence implements TaskEvidenceView {
   }
 }
 
+/** Whether the agent's release is known to report the progress of slow launches. Agents of 0.1.0 report no version. */
+export function reportsSlowLaunches({ mesoctlVersion }: AgentView): boolean {
+  return mesoctlVersion !== undefined && !mesoctlVersion.startsWith('0.2.');
+}
+
 /** Whether an executor of the framework starts and stops the task, instead of the agent. */
 export function hasCustomExecutor({ allocations }: AgentView, { executorId, frameworkId }: TaskView): boolean {
   const executor = executorId && allocations.get(frameworkId)?.executors.get(executorId.value);
