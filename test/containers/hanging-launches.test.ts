@@ -72,7 +72,7 @@ it('a share that hangs is listed, and only the agent that it blocks is paused', 
   const onShare = ['-d', '--array', `1-${TASKS_ON_SHARE}`, '-v', `${share}/data:data`];
   await submit('reader', 'healthy', ...onShare);
   await submit('victim', 'old', ...onShare);
-  await submit('fetcher', 'healthy', '-d', '--uri', `${share}/file`);
+  await submit('fetcher', 'healthy', '-d', '--uri', `${share}/file`, '--uri', process.execPath);
 
   const ofShare = ['data', 'file'].map((name) => `the host path ${share}/${name} does not respond`);
   const [stuck] = await untilProblems(['agent old is stuck', ...ofShare]);

@@ -12,7 +12,7 @@ import type * as mesos from '../../wire/gen/mesos.js';
 import type { HelperProcessCgroup } from '../containerizer.js';
 import { readDiskSpace } from '../sandbox/disk-space.js';
 import { removeTree } from '../sandbox/remove-tree.js';
-import { inspectHostPaths } from '../volumes/host-access.js';
+import { inspectHostPath } from '../volumes/host-access.js';
 import type { CacheLease, FetchCache } from './fetch-cache.js';
 import { type FetchItem, planFetch, type UriResolutionSettings } from './fetch-plan.js';
 import { runFetchProcess } from './fetch-process.js';
@@ -108,13 +108,13 @@ export class Fetcher {
 
   async #fetchAll(items: readonly FetchItem[], request: FetchRequest, signal: AbortSignal): Promise<void> {
     const { containerId, teamPolicy, user } = request;
-    // A share that hangs blocks this task here, where it holds neither a worker nor a cache entry.
-    const hostPaths = items.flatMap(({ source }) => (source.kind === 'file' ? source.path : []));
-    await inspectHostPaths(hostPaths, signal);
     const leases = await this.#lease(items, request, signal);
     const byPath = new Map(Array.from(leases.values(), (lease) => [lease.path, lease]));
     const cacheOf = (item: FetchItem) => (item.isCached ? cacheFileOf(leases.get(keyOf(item, user))) : undefined);
     try {
+      // A share that hangs blocks this task here, where it holds no worker.
+      for (const item of items)
+        if (item.source.kind === 'file' && cacheOf(item)?.isFilled !== true) await inspectHostPath(item.source.path, signal);
       const releasePermit = await this.#semaphore.take(signal);
       await runFetchProcess(
         {

@@ -35,12 +35,6 @@ export function listContainerDownloads(
   return downloads;
 }
 
-/** Returns the path of the host's file that a container is fetching, unless some of it has been read. */
-export function findUnreadLocalFile({ fetcher }: DownloadProgressSources, containerId: string): string | undefined {
-  const file = fetcher.progressOf(containerId);
-  return file?.bytes === 0 ? /^(?:file:\/\/)?(\/.*)$/.exec(file.uri)?.[1] : undefined;
-}
-
 export class DownloadProgressPoller {
   readonly #sources: DownloadProgressSources;
   readonly #post: (event: AgentEvent) => void;

@@ -17,7 +17,7 @@ import type { ReportedCause } from '../../../wire/failure-cause.js';
 import { namedNetworks } from '../../../wire/named-networks.js';
 import { DOWNLOAD_PROGRESS_INTERVAL_MS } from '../core/limits.js';
 import type { AgentEvent, LaunchRequest } from '../core/protocol.js';
-import { DownloadProgressPoller, type DownloadProgressSources, findUnreadLocalFile } from './downloads.js';
+import { DownloadProgressPoller, type DownloadProgressSources } from './downloads.js';
 import { findNetworks } from './find-networks.js';
 
 /**
@@ -137,14 +137,14 @@ export class ContainerLaunchQueue {
   }
 
   async #reportWait(launch: Launch): Promise<void> {
-    const { downloads, probeDisk } = this.#options;
+    const { probeDisk } = this.#options;
     const { containerId } = launch.request;
     // Launches share one probe, because each one that hangs occupies a thread.
     this.#probe ??= Promise.allSettled([probeDisk?.()]).then(() => {
       this.#probe = undefined;
     });
     await this.#probe;
-    const [hostPath = downloads && findUnreadLocalFile(downloads, containerId)] = launch.slowPaths;
+    const [hostPath] = launch.slowPaths;
     this.#post({ kind: 'launch-waiting', containerId, wait: { hostPath } });
   }
 
