@@ -29,6 +29,7 @@ const framework = (id: string) => {
 const view = { frameworks: new Map(['f', 'g'].map((id) => [id, framework(id)])), completedFrameworks: new Map() };
 const site = {
   findView: () => view,
+  containers: { find: () => undefined },
   usage: () => Promise.resolve(undefined),
   status: () => Promise.resolve(undefined),
   findUsage: (id: string) => (['f-t1', 'f-child'].includes(id) ? [{ at: 8, cpus: undefined, memBytes: 64 }] : []),
@@ -56,6 +57,7 @@ it('CONTAINER_USAGE returns the samples for a container ID', async () => {
   const below = (parent: object) =>
     ask({ type: 'CONTAINER_USAGE', container_usage: { container_id: { value: 'f-child', parent } } });
   expect(await below({ value: 'f-t1' })).toHaveProperty('usage');
+  expect(await ask(of('f-child'))).toEqual({ type: 'CONTAINER_USAGE' });
   expect(await below({ value: 'g-t1' })).toEqual({ type: 'CONTAINER_USAGE' });
   expect(await below({ value: 'f-t1', parent: { value: 'g-t1' } })).toEqual({ type: 'CONTAINER_USAGE' });
   expect(await ask({ type: 'CONTAINER_USAGE' })).toBe(400);

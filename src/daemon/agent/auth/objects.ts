@@ -102,11 +102,10 @@ function findGroupTask(framework: FrameworkView, id: mesos.ContainerID): TaskVie
   return [...tasks.values(), ...completedTasks].find(isHost);
 }
 
-/** Whether `id` names the container of a task in a group, together with its true parent. */
-export function isGroupTaskContainer(view: AgentView, id: mesos.ContainerID): boolean {
-  return (
-    id.parent?.parent === undefined && [...allFrameworks(view)].some((one) => findGroupTask(one, id) !== undefined)
-  );
+/** Whether `id` names the container of an executor, or that of a task in a group together with its true parent. */
+export function isTaskContainer(view: AgentView, id: mesos.ContainerID): boolean {
+  if (id.parent === undefined) return findContainerAuthzObject(view, id) !== undefined;
+  return id.parent.parent === undefined && [...allFrameworks(view)].some((one) => findGroupTask(one, id) !== undefined);
 }
 
 /** The ids in a path below the agent's sandbox root. `containerId` is undefined for paths above a run directory. */

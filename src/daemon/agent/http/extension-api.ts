@@ -13,7 +13,7 @@ import { validateAgentExtensionCall } from '../../../wire/validation/agent-exten
 import type { CallApiDefinition } from '../../http/handle-call.js';
 import { EXTENSION_CALL_PERMISSIONS } from '../auth/call-permissions.js';
 import { authorizeContainerAction } from '../auth/container-rules.js';
-import { isGroupTaskContainer } from '../auth/objects.js';
+import { isTaskContainer } from '../auth/objects.js';
 import type { ImageProgress } from '../images/container-images.js';
 import { pruneImages } from '../images/prune-images.js';
 import type { UsagePoint } from '../usage/usage-curve.js';
@@ -58,8 +58,9 @@ async function answer(
     const view = context.findView();
     const forbidden = view && authorizeContainerAction(exchange, view, 'view', id);
     if (forbidden !== undefined) return forbidden;
-    // The parent decides the permission, but the figures are looked up by the container's own id.
-    if (id.parent !== undefined && !(view && isGroupTaskContainer(view, id))) return { type };
+    // The root container decides the permission, but the figures are looked up by the container's own id.
+    const isStandalone = id.parent === undefined && context.containers.find(id) !== undefined;
+    if (!isStandalone && !(view && isTaskContainer(view, id))) return { type };
     const history = context.findIoHistory?.();
     return {
       type,
