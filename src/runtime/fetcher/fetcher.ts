@@ -114,7 +114,8 @@ export class Fetcher {
     try {
       // A share that hangs blocks this task here, where it holds no worker.
       for (const item of items)
-        if (item.source.kind === 'file' && cacheOf(item)?.isFilled !== true) await inspectHostPath(item.source.path, signal);
+        if (item.source.kind === 'file' && cacheOf(item)?.isFilled !== true)
+          await inspectHostPath(item.source.path, signal);
       const releasePermit = await this.#semaphore.take(signal);
       await runFetchProcess(
         {

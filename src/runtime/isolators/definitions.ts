@@ -144,7 +144,8 @@ const DEFINITIONS = {
     flags: {
       ioLimits: optionalFlag({
         name: 'io-limits',
-        summary: 'per-container read and write limits per second on the disk of --work-dir; requires cgroups/io',
+        summary:
+          'per-container read and write limits per second on the disk of --work-dir; name cgroups/io in --isolation',
         kind: isolatorKinds.ioLimits,
         group,
       }),

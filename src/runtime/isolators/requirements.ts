@@ -157,6 +157,13 @@ function checkController(
     };
   if (probes.trackingErrno !== 0)
     return { isolator, ok: false, missing: 'cannot create cgroups for containers', remedy: TRACKING_REMEDY };
+  if (controller === 'io' && probes.canEnableIo === false)
+    return {
+      isolator,
+      ok: false,
+      missing: 'cannot enable the io controller for containers',
+      remedy: "run the agent as root, or add io to Delegate= in its user's systemd service",
+    };
   return { isolator, ok: true };
 }
 

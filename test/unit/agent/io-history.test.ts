@@ -156,6 +156,14 @@ describe('the disk neighbour', () => {
     expect(machine.run(65, { db: SLOW, etl: BUSY }).neighbour?.waitRatio).toBeCloseTo(12);
   });
 
+  it.each([
+    [20, undefined],
+    [200, 'etl'],
+  ])("under the agent's ceiling of %i operations is %s", (disk_iops, containerId) => {
+    const machine = afterQuietMinutes({ db: { ceilings: [{}, { disk_iops }] } });
+    expect(machine.run(65, { db: SLOW, etl: BUSY }).neighbour?.containerId).toBe(containerId);
+  });
+
   it('is nobody once the neighbour has exited', () => {
     const machine = afterQuietMinutes().run(65, { db: SLOW, etl: BUSY });
     machine.history.delete('etl');

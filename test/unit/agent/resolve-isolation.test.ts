@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { createLogger } from '../../../src/base/system/logger.js';
 import {
-  namesIoIsolator,
+  effectiveIoLimits,
   resolveAgentIsolation,
   storeIsolation,
 } from '../../../src/daemon/agent/shell/resolve-isolation.js';
@@ -71,7 +71,9 @@ describe('isolation of an agent', () => {
 
   it('applies --io-limits only if cgroups/io is named', () => {
     const values = [undefined, ['auto'], ['auto', 'cgroups/io'], ['cgroups/blkio']];
-    expect(values.map((value) => namesIoIsolator(value))).toEqual([false, false, true, true]);
+    const ioLimits = { writeBytes: 1 };
+    const applied = values.map((isolation) => effectiveIoLimits({ ioLimits, isolation }) === ioLimits);
+    expect(applied).toEqual([false, false, true, true]);
   });
 
   it('requires the full default set after an upgrade from a version that stored none', async () => {

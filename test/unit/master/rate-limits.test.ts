@@ -1,5 +1,6 @@
 /** The master launches a task with network or disk limits only where they are enforced. */
 import { describe, expect, it } from 'vitest';
+import { validateRateLimitLabels } from '../../../src/daemon/master/core/schedulers/launch-rate-limits.js';
 import type * as mesos from '../../../src/wire/gen/mesos.js';
 import { taskInfo } from './support/fake-scheduler.js';
 import { Harness } from './support/harness.js';
@@ -65,6 +66,18 @@ describe('a task group', () => {
       [DISK, labelled('disk_write', '2M')],
     ] as const)
       expect(launch(BOTH, task, executor)).toContain('the same mesoctl.limits labels');
+  });
+
+  it('refuses disk limits if a task has a volume of its own, because they would not cover its disk', () => {
+    const agent = { features: { 'disk-limits': true }, info: { hostname: 'a1' } };
+    const validate = (disk?: mesos.Resource_DiskInfo) =>
+      validateRateLimitLabels(
+        agent,
+        taskInfo({ agent_id: { value: 'S1' } }, 't', { ...DISK, resources: [{ ...scalar('disk', 10), disk }] }),
+        { ...DISK, executor_id: { value: 'e' }, type: 'DEFAULT' },
+      );
+    expect(validate()).toBeUndefined();
+    expect(validate({ persistence: { id: 'data' } })).toContain('give the persistent volume to the executor');
   });
 
   it('needs the bridge for a network limit', () => {

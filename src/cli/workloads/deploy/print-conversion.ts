@@ -103,6 +103,8 @@ async function convertCompose(
       throw new MesoError('BAD_INPUT', spec.errors.map(({ at, why }) => locate(at, why)).join('\n'));
     if (!('run' in spec) && spec.volumeClasses !== undefined)
       print(`warning: ${spec.id}: this format has no "class", so its volumes would be on an agent's disk.`);
+    if (('run' in spec ? spec.run : spec).rateLimits !== undefined)
+      print(`warning: ${spec.id}: this format has no network or disk limits, so its tasks would have none.`);
     const request = 'run' in spec ? toJobRequest(spec) : toAppRequest(spec);
     return JSON.parse(JSON.stringify(request, (_key, one) => one ?? undefined));
   });

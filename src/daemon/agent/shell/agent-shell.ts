@@ -58,6 +58,7 @@ import { LaunchPreparer, type LaunchPreparerOptions } from './launch-preparer.js
 import { ContainerLaunchQueue } from './launches.js';
 import { liveContainerIdsIn, liveScopeKeysIn, liveTasksIn } from './live-tasks.js';
 import { PortConflictMonitor } from './port-conflicts.js';
+import { effectiveIoLimits } from './resolve-isolation.js';
 import type { SecretValueStore } from './secret-value-store.js';
 import { TaskVolumes } from './task-volumes.js';
 import { VolumeGate } from './volume-gate.js';
@@ -196,7 +197,7 @@ export class AgentShell {
       post: (event) => this.#driver.post(event),
     });
     this.#memory = new MemoryGuard({ ...options, view: core.view });
-    this.io = new IoMonitor({ ...options, view: core.view });
+    this.io = new IoMonitor({ ...options, view: core.view, ioLimits: effectiveIoLimits(config) });
     this.usage = new UsageMonitor({
       clock,
       gauges: options.gauges,

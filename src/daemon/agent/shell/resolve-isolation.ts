@@ -2,6 +2,7 @@
  * Resolves `--isolation auto`. The isolators in use are stored next to the checkpoint, so that a restart fails instead
  * of weakening isolation. Versions that stored nothing required the full default set.
  */
+
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { getErrorMessage, MesoError } from '../../../base/error.js';
@@ -12,6 +13,7 @@ import { chooseIsolation, describeMissingIsolation } from '../../../runtime/isol
 import { AUTO_ISOLATION, DEFAULT_ISOLATION } from '../../../runtime/isolators/names.js';
 import { parseIsolation } from '../../../runtime/isolators/parse-isolation.js';
 import { type IsolationProbeResults, probeIsolationSupport } from '../../../runtime/isolators/requirements.js';
+import type { AgentConfig } from '../../config/agent-config.js';
 
 const FILE = 'isolation';
 const EAGAIN = 11;
@@ -52,10 +54,10 @@ export async function resolveAgentIsolation(
   return all;
 }
 
-/** Whether --isolation names cgroups/io. Only then does --io-limits apply, although `auto` may enable the isolator. */
-export function namesIoIsolator(requested: readonly string[] = []): boolean {
-  const named = parseIsolation(requested);
-  return !isRejection(named) && named.includes('cgroups/io');
+/** Returns --io-limits if --isolation names cgroups/io. The flag does not apply if only `auto` enables the isolator. */
+export function effectiveIoLimits({ ioLimits, isolation = [] }: Pick<AgentConfig, 'ioLimits' | 'isolation'>) {
+  const named = parseIsolation(isolation);
+  return !isRejection(named) && named.includes('cgroups/io') ? ioLimits : undefined;
 }
 
 /** Whether the probes failed for lack of processes or memory. Such transient results must not decide the isolation. */

@@ -27,6 +27,8 @@ export interface IoOwner {
   /** Containers with the same workload, such as the tasks of a job array, count as one neighbour. */
   readonly workload: string;
   readonly limits?: RateLimits | undefined;
+  /** The agent's disk ceilings, for reads and for writes. */
+  readonly ceilings?: readonly RateLimits[] | undefined;
 }
 
 export interface DiskNeighbour {
@@ -277,6 +279,6 @@ function isDiskLimit(name: RateLimitName): boolean {
 }
 
 /** The kernel counts the time in which it throttles a container as a wait. */
-function isAtDiskLimit({ limits, minute }: Track): boolean {
-  return listReachedLimits(minute, limits).some(({ name }) => isDiskLimit(name));
+function isAtDiskLimit({ ceilings = [], limits, minute }: Track): boolean {
+  return [limits, ...ceilings].flatMap((one) => listReachedLimits(minute, one)).some(({ name }) => isDiskLimit(name));
 }

@@ -1,6 +1,7 @@
 /** Samples the network and disk counters of executors. The tasks of a pod share a network and limits, so they are one unit. */
 import type { Clock } from '../../../base/clock.js';
 import { isRejection } from '../../../base/rejection.js';
+import type { IoLimits } from '../../../runtime/cgroups/io.js';
 import { parseRateLimitLabels } from '../../../wire/rate-limits.js';
 import { formatUsageKey, parseUsageKey } from '../../../wire/usage.js';
 import type { AgentView, ExecutorView, TaskView } from '../core/model/view.js';
@@ -11,6 +12,8 @@ export interface IoMonitorOptions {
   readonly clock: Clock;
   readonly gauges: Pick<ResourceUsageReader, 'readHostIo' | 'readIo'>;
   readonly view: Pick<AgentView, 'frameworks'>;
+  /** The value of --io-limits, if it applies. */
+  readonly ioLimits?: IoLimits | undefined;
 }
 
 const INTERVAL_SECS = 5;
@@ -27,7 +30,7 @@ export class IoMonitor {
 
   /** Samples the executors that are due. Call it once a second. */
   sample(): void {
-    const { clock, gauges, view } = this.options;
+    const { clock, gauges, ioLimits, view } = this.options;
     const at = clock.now().monotonicMs / 1000;
     const running = new Map<string, TaskView>();
     for (const { executors } of view.frameworks.values())
@@ -36,7 +39,8 @@ export class IoMonitor {
         const task = findRunningTask(executor);
         if (task === undefined) continue;
         running.set(id, task);
-        if (!this.#sampled.has(id)) this.#sampled.set(id, { at: Number.NEGATIVE_INFINITY, owner: ownerOf(id, task) });
+        if (!this.#sampled.has(id))
+          this.#sampled.set(id, { at: Number.NEGATIVE_INFINITY, owner: ownerOf(id, task, ioLimits) });
       }
     // A timer that fires slightly early must not delay a sample by a whole tick.
     const isDue = (sampledAt: number) => at - sampledAt > INTERVAL_SECS - 0.5;
@@ -64,11 +68,15 @@ export function findRunningTask({ tasks }: ExecutorView): TaskView | undefined {
   return tasks.values().find(({ container }) => container.phase === 'running' && container.pid !== undefined);
 }
 
-function ownerOf(containerId: string, { frameworkId, info, taskId }: TaskView): IoOwner {
+function ownerOf(containerId: string, { frameworkId, info, taskId }: TaskView, max: IoLimits | undefined): IoOwner {
   const key = formatUsageKey(frameworkId, taskId, info);
   const limits = parseRateLimitLabels(info.labels);
   return {
     workload: parseUsageKey(key).workload === '' ? containerId : key,
     limits: isRejection(limits) ? undefined : limits,
+    ceilings: max && [
+      { disk_read: max.readBytes, disk_iops: max.readOperations },
+      { disk_write: max.writeBytes, disk_iops: max.writeOperations },
+    ],
   };
 }

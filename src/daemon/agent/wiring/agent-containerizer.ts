@@ -16,7 +16,7 @@ import { findMissingProgram } from '../../../runtime/lxc/programs.js';
 import { findLxcIsolationConflict } from '../../../runtime/lxc/support.js';
 import type { AgentConfig } from '../../config/agent-config.js';
 import { checkpointDirectory } from '../checkpoint/location.js';
-import { namesIoIsolator, resolveAgentIsolation, storeIsolation } from '../shell/resolve-isolation.js';
+import { effectiveIoLimits, resolveAgentIsolation, storeIsolation } from '../shell/resolve-isolation.js';
 
 export async function createAgentContainerizer(
   config: AgentConfig,
@@ -26,7 +26,8 @@ export async function createAgentContainerizer(
   const { isolation: requested, cgroupsRoot, logger } = options;
   const directory = checkpointDirectory(config.workDir);
   const isolation = await resolveAgentIsolation({ requested, cgroupsRoot, directory, hasRunBefore, logger });
-  const ioLimits = namesIoIsolator(requested) ? options.ioLimits : undefined;
+  const ioLimits = effectiveIoLimits(config);
+  if (ioLimits !== config.ioLimits) logger.warn('--io-limits has no effect: add cgroups/io to --isolation');
   const mesos = await createLinuxContainerizer({ ...options, isolation, ioLimits });
   await storeIsolation(directory, mesos.isolation);
   warnIfNotTraversable(config, mesos.isolation, logger);

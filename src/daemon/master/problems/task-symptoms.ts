@@ -119,7 +119,8 @@ function classify(view: MasterView, task: TaskView, code: AffectedTask['code']):
   if (jobId !== undefined) {
     const subject = { kind: 'job', id: jobId };
     const mayBeDownloading =
-      isDownloadMessage(status?.message) || (code === 'not-started' && agent !== undefined && !reportsSlowLaunches(agent));
+      isDownloadMessage(status?.message) ||
+      (code === 'not-started' && agent !== undefined && !reportsSlowLaunches(agent));
     return { ...common, subject, code: mayBeDownloading && !isAgentStuck ? 'downloading' : code };
   }
   const hasCause = code === 'not-stopped' || hostPath !== undefined || isAgentStuck;

@@ -4,6 +4,7 @@
  */
 import { createHash } from 'node:crypto';
 import { posix } from 'node:path';
+import { isDeepStrictEqual } from 'node:util';
 import { MesoError } from '../../../../base/error.js';
 import { formatCountWithNoun, workloadName } from '../../../../base/text/format.js';
 import { sh } from '../../../../base/text/shell-word.js';
@@ -254,7 +255,13 @@ export async function withDigests(
 
 /** Sends an app that has shared volumes in Marathon's format, which keeps them. A native document would unmount them. */
 function keepSharedVolumes(step: Step, { apps }: Workloads): Step {
-  const spec = apps.find(({ id }) => id === step.id)?.spec.sharedVolumes && specOf(step.source);
+  const stored = apps.find(({ id }) => id === step.id)?.spec;
+  const spec = stored?.sharedVolumes && specOf(step.source);
+  if (spec && !isDeepStrictEqual(spec.rateLimits, stored?.rateLimits))
+    throw new MesoError(
+      'BAD_INPUT',
+      `cannot change the network or disk limits of ${workloadName(step.id)}, because it has shared volumes: deploy without ${EARLIER_RULES_SETTING}`,
+    );
   return spec
     ? { ...step, source: { ...step.source, value: { ...toAppRequest(spec), sharedVolumes: undefined } } }
     : step;

@@ -27,6 +27,9 @@ export function validateRateLimitLabels(
   const { container } = executor ?? task;
   if (container?.type === 'DOCKER' && !isSystemContainer(container))
     return 'Docker Engine cannot enforce the mesoctl.limits labels: use a container of type MESOS';
+  // The first task of a group writes its limits, and does not know the disks of the other tasks.
+  if (needs['disk-limits'] && executor?.type === 'DEFAULT' && task.resources?.some(({ disk }) => disk?.persistence))
+    return "the disk limits of a task group cover only its executor's volumes: give the persistent volume to the executor";
   const own = namedNetworks(task.container);
   const networks = executor?.type === 'DEFAULT' && own.length > 0 ? own : namedNetworks(container);
   if (needs['network-limits'] && (networks.length !== 1 || networks[0]?.name !== 'bridge'))
