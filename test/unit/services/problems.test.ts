@@ -287,6 +287,7 @@ test('the metrics name the apps and jobs with problems, but only those that the 
     runsOf: () => runsOf(['missed'], 0),
     findRun: () => undefined,
     queue: { list: () => [], find: () => undefined, findWithoutPosition: () => undefined },
+    stalls: new Map<string, string>(),
     membersOf: () => [],
     activeMembersOf: () => new Map(),
   };

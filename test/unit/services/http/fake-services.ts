@@ -46,6 +46,7 @@ export class FakeServices implements ActiveScheduler {
     runsOf: (id: string): readonly Run[] => this.runs.get(id) ?? [],
     findRun: (id: string) => [...this.runs.values()].flat().find((run) => run.id === id),
     queue: { list: () => [], find: () => undefined, findWithoutPosition: () => undefined },
+    stalls: new Map<string, string>(),
     membersOf: () => [],
     activeMembersOf: () => new Map<number, Run>(),
   };
