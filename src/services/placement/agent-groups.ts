@@ -22,6 +22,7 @@ const FIELD_USES: Readonly<Record<keyof SchedulerAgent, 'agent' | 'group' | 'unu
   zone: 'agent',
   attributes: 'agent',
   full: 'agent',
+  isStuck: 'unused',
   isAway: 'agent',
   isDraining: 'agent',
   isRecovered: 'agent',

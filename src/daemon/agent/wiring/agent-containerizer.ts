@@ -27,7 +27,7 @@ export async function createAgentContainerizer(
   const directory = checkpointDirectory(config.workDir);
   const isolation = await resolveAgentIsolation({ requested, cgroupsRoot, directory, hasRunBefore, logger });
   const ioLimits = effectiveIoLimits(config);
-  if (ioLimits !== config.ioLimits) logger.warn('--io-limits has no effect: add cgroups/io to --isolation');
+  if (ioLimits !== config.ioLimits) logger.warn({}, '--io-limits has no effect: add cgroups/io to --isolation');
   const mesos = await createLinuxContainerizer({ ...options, isolation, ioLimits });
   await storeIsolation(directory, mesos.isolation);
   warnIfNotTraversable(config, mesos.isolation, logger);
