@@ -19,10 +19,15 @@ const FOUR = ['a', 'b', 'c', 'd'];
 const SLOW = { message: 'Still launching' };
 const DOWNLOADING = { message: 'Downloading image big:1, 1M' };
 const waitingFor = (hostPath?: string) => ({ ...SLOW, labels: { labels: [launchWaitLabel({ hostPath })] } });
+const disk = (value: number): mesos.Resource => ({ name: 'disk', type: 'SCALAR', scalar: { value } });
 const graceOf = (seconds: number) => ({ grace_period: { nanoseconds: seconds * 1e9 } });
 
 function start(info: Partial<mesos.FrameworkInfo> = {}, mesoctl_version: string | null = '0.4.0') {
-  const { agent, harness, scheduler } = offeredPair(info, { allocator: realAllocator() });
+  const { agent, harness, scheduler } = offeredPair(
+    info,
+    { allocator: realAllocator() },
+    { resources: [...cpusMem(4, 4096), disk(100)] },
+  );
   if (mesoctl_version !== null) agent.reregister({ mesoctl_version });
   const { view } = harness.core;
   const term = new TermProblems();
@@ -110,12 +115,13 @@ describe('an agent that answers pings', () => {
     const names = FOUR.slice(0, pods);
     const task = (id: string) => taskInfo({ agent_id: { value: agent.id } }, id, { resources: cpusMem(0.1, 32) });
     const groups = names.map((name): mesos.Offer_Operation => {
-      const resources = [...cpusMem(0.1, 32), { name: 'disk', type: 'SCALAR', scalar: { value: 10 } } as const];
+      const resources = [...cpusMem(0.1, 32), disk(10)];
       const executor = { executor_id: { value: name }, type: 'DEFAULT', resources } as const;
       const tasks = [task(`${name}-main`), task(`${name}-sidecar`)];
       return { type: 'LAUNCH_GROUP', launch_group: { executor, task_group: { tasks } } };
     });
     scheduler.accept(offers, groups, { refuse_seconds: 0 });
+    expect(scheduler.updates.map(({ message }) => message)).toEqual([]);
     for (const name of names) {
       agent.update(`${name}-main`, 'TASK_STARTING', status);
       agent.update(`${name}-sidecar`, 'TASK_STARTING');
