@@ -323,6 +323,9 @@ describe.concurrent('on a healthy cluster', SLOW, () => {
 });
 
 describe('after a fault', SLOW, () => {
+  /** An agent that no test removes. */
+  let remainingAgent: 'a1' | 'a2' = 'a1';
+
   test('a migration runs once, although the command and the leader are killed in each state', async () => {
     const shop = new Project('failover');
     const first = {
@@ -410,7 +413,8 @@ describe('after a fault', SLOW, () => {
     await shop.run('start');
 
     const { host } = assertPresent((await shop.volumes())[0], 'the project has volumes');
-    const other = cluster.network.ipOf(host === cluster.network.ipOf('a1') ? 'a2' : 'a1');
+    if (host === cluster.network.ipOf('a1')) remainingAgent = 'a2';
+    const other = cluster.network.ipOf(remainingAgent);
     await cluster.output('admin', 'agent', 'gone', host, '--confirm', host);
     await shop.until('all wait', ({ services }) =>
       services.every(({ verdict }) => verdict.code === 'volume-unavailable'),
@@ -431,7 +435,8 @@ describe('after a fault', SLOW, () => {
 
   test('restart and rollback use cached images while the registry is down', async () => {
     const shop = new Project('offline');
-    const services = { web: nginx('nginx:stable') };
+    // Placement does not prefer an agent that has the image, and only the agent that ran a release has cached it.
+    const services = { web: { ...nginx('nginx:stable'), deploy: on(remainingAgent) } };
     for (const build of ['old', 'new']) {
       await registry.push('nginx', 'stable', build);
       await shop.deploy(0, services, {}, '--pull');
