@@ -3,9 +3,20 @@
  * that the archive declares. See extraction.ts for the other checks.
  */
 import assert from 'node:assert/strict';
-import { chmodSync, closeSync, constants, mkdtempSync, openSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import {
+  chmodSync,
+  closeSync,
+  constants,
+  existsSync,
+  lstatSync,
+  mkdtempSync,
+  openSync,
+  readFileSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { crc32 } from 'node:zlib';
 import { SandboxTreeWriter } from '../../../src/runtime/fetcher/sandbox-tree.js';
 import { unpackZip } from '../../../src/runtime/fetcher/unpack-zip.js';
@@ -28,9 +39,17 @@ function openTemporaryFile(bytes: Buffer): number {
   return file;
 }
 
+/** A link to `missing/../dir` is followed to `dir`, because a later entry may create `missing`. Until then it dangles. */
+function isBelowDanglingLink(location: string): boolean {
+  const parent = dirname(location);
+  if (existsSync(parent)) return false;
+  return lstatSync(parent, { throwIfNoEntry: false })?.isSymbolicLink() ?? isBelowDanglingLink(parent);
+}
+
 function checkContent(directory: string, { crc, isDirectory, mode, path, size }: ZipEntry): void {
   const location = join(directory, path, '.');
   if (isDirectory || (mode & constants.S_IFMT) === constants.S_IFLNK || Buffer.byteLength(location) >= PATH_MAX) return;
+  if (isBelowDanglingLink(location)) return;
   chmodSync(location, 0o600);
   const data = readFileSync(location);
   assert.deepEqual({ size: data.length, crc: crc32(data) }, { size, crc });
