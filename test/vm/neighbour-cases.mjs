@@ -8,7 +8,8 @@ import { GuestContainers } from './guest-containers.mjs';
 const CONFIG = '/sys/kernel/config/nullb';
 /** Both disks need 50 ms for an operation. The first does one at a time, and the second has capacity to spare. */
 const QUEUE_DEPTHS = { nullb0: 1, nullb1: 64 };
-const BUSY_WRITERS = 12;
+/** The busy container's processes, by disk. Those of the second disk start last. */
+const BUSY_WRITERS = { nullb0: 30, nullb1: 4 };
 /** The history sees all times multiplied by this, so that its minute takes 15 s. */
 const SPEEDUP = 4;
 
@@ -27,7 +28,6 @@ function createDisks() {
   }
 }
 
-/** Returns a function that removes the containers and the disks. */
 export function addNeighbourCases(runner) {
   const settings = { cgroupsRoot: 'mesos-neighbours' };
   const containers = new GuestContainers(() => settings);
@@ -67,8 +67,15 @@ export function addNeighbourCases(runner) {
     await sampleUntil('the usual wait is known', () => now() - startedAt > 125);
     for (const id of writers) checkEqual(history.findDiskNeighbour(id), undefined, 'the neighbour on an idle disk');
 
-    const commands = Array.from({ length: BUSY_WRITERS }, (_, i) => [write('nullb1', i + 1), write('nullb0', i + 1)]);
-    const busy = await launch(`${commands.flat().join(' & ')} & wait`);
+    const commands = Object.entries(BUSY_WRITERS).flatMap(([disk, length]) =>
+      Array.from({ length }, (_, i) => write(disk, i + 1)),
+    );
+    const busy = await launch(`${commands.join(' & ')} & wait`);
+    // Nothing is sampled while the writers start, because a wait that rises over several minutes becomes the usual one.
+    await until('the busy container writes to both disks', () => {
+      const disks = [...gauges.readIo(running.at(-1).pid, busy).disks.values()];
+      return disks.filter(({ writes }) => writes > 0).length === 2;
+    });
     // A busy host can stall the guest, which lengthens the waits on both disks for a while.
     const { containerId, share, waitRatio } = await sampleUntil(
       'a neighbour is named on the saturated disk, but not on the other one that it dominates',
@@ -81,13 +88,16 @@ export function addNeighbourCases(runner) {
     return `${waitRatio.toFixed(1)} times the usual wait, with a share of ${share.toFixed(2)}`;
   }
 
-  runner.add('neighbours: the busy task is named, and no task on an idle disk', run, { deadlineMs: 4 * SLOW_MS });
-  return async () => {
+  /** The writers would slow down the later cases, which also load null_blk with their own parameters. */
+  async function cleanUp() {
     for (const container of running) await containers.destroy(container);
-    await containers.close();
     if (!existsSync(CONFIG)) return;
     for (const disk of Object.keys(QUEUE_DEPTHS)) rmdirSync(`${CONFIG}/${disk}`);
-    // Other cases load the module with their own parameters.
     execFileSync('modprobe', ['-r', 'null_blk']);
-  };
+  }
+
+  runner.add('neighbours: the busy task is named, and no task on an idle disk', () => run().finally(cleanUp), {
+    deadlineMs: 4 * SLOW_MS,
+  });
+  return () => containers.close();
 }
