@@ -4,9 +4,10 @@ import { renameSync } from 'node:fs';
 import { basename } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 import { agentOf, Framework } from '../e2e/agent-fixture.js';
-import { mesoctl } from '../e2e/cli-process.js';
+import { CommandHost, mesoctl } from '../e2e/cli-process.js';
 import { type Json, postJson } from '../harness/api.mjs';
 import { type Cluster, startCluster, testIsolation } from '../harness/cluster.mjs';
+import { FakeHost } from '../harness/fake-host.js';
 import { until } from '../harness/process.mjs';
 
 const countRunning = (command: string) => Number(spawnSync('pgrep', ['-c', '-x', '-f', command]).stdout);
@@ -51,6 +52,44 @@ it('names a renamed work directory, and its advice stops only the old task', { t
   await agent.restart();
   expect([before, after].map(countRunning)).toEqual([0, 1]);
   await untilListed(cluster, 0);
+});
+
+it('removes only the devices of the old bridge containers in a cleanup run', { timeout: 240_000 }, async () => {
+  const host = await FakeHost.open();
+  const { launcher } = host;
+  const commands = new CommandHost({ node: [...launcher, process.execPath] });
+  const cluster = await startCluster({ agents: 0, master: { launcher, args: ['--allocation-interval', '100ms'] } });
+  onTestFinished(async () => {
+    await commands.stop();
+    await cluster.stop();
+    await host.close();
+  });
+  const limits = ['--egress-rate-limit-per-container', '1MB', '--published-port-sources', '192.0.2.0/24'];
+  const args = ['--cgroups-root', `${basename(cluster.scratchDir)}-shared`, ...limits];
+  const agent = await cluster.addAgent({ args, launcher });
+  const run = async (...words: readonly string[]) => {
+    const { status, stderr } = await commands.run(words);
+    expect(status, stderr).toBe(0);
+  };
+  const launch = () =>
+    run('task', 'launch', '--master', cluster.master.address, '-d', '--network', 'bridge', '--', 'sleep', '600');
+  const listDevices = (): readonly string[] => host.shell('cat /proc/net/dev').match(/\w+(?=:)/g) ?? [];
+  const describeNetwork = () => host.shell('ip -o -4 address; nft --stateless list ruleset');
+
+  await launch();
+  const old = listDevices().filter((name) => /^(veth|ifb)\w{11}$/.test(name));
+  expect(old).toHaveLength(2);
+  await agent.stop();
+  renameSync(agent.workDir, `${agent.workDir}.bak`);
+  await agent.restart();
+  await launch();
+  await agent.stop();
+
+  const expected = [listDevices().filter((name) => !old.includes(name)), describeNetwork()];
+  const isolation = testIsolation();
+  const own = ['--port', String(agent.port), ...args, ...(isolation ? ['--isolation', isolation] : [])];
+  await run('agent', 'join', cluster.master.address, ...own, '--work-dir', `${agent.workDir}.bak`, '--recover=cleanup');
+  expect([listDevices(), describeNetwork()]).toEqual(expected);
 });
 
 it('lists the containers of a second agent only while that agent is stopped', { timeout: 240_000 }, async () => {

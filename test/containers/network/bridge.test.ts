@@ -1,6 +1,6 @@
 import type { ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Readable } from 'node:stream';
@@ -38,8 +38,9 @@ describe('the bridge network', () => {
     rmSync(directory, { recursive: true, force: true });
   });
 
-  function startAgent(name: string, subnet?: string): BridgeAgent {
-    const started = new BridgeAgent(machine, { stateDir: join(directory, name), subnet, watchIntervalMs: WATCH_MS });
+  function startAgent(name: string, subnet?: string, isCleanup?: boolean): BridgeAgent {
+    const stateDir = join(directory, name);
+    const started = new BridgeAgent(machine, { isCleanup, stateDir, subnet, watchIntervalMs: WATCH_MS });
     closing.push(() => started.kill());
     return started;
   }
@@ -141,6 +142,37 @@ describe('the bridge network', () => {
     expect(call(neighbour, MACHINE, 31_001)).toBe(NEIGHBOUR);
     expect(call(one.network, MACHINE, 31_001)).toMatch(/^10\.200\./);
     expect(isAnswered(one.network, two.address, 80)).toBe(false);
+  });
+
+  const listGateways = () => machine.shell("ip -o -4 address | awk '/mesoctl/ { print $2, $4 }'").trim();
+
+  it('unpublishes the ports of its own bridge in a cleanup run', async () => {
+    const container = await attach(agent, [{ hostPort: 31_000, containerPort: 80, protocol: 'tcp' }]);
+    await agent.kill();
+    const cleanup = startAgent('one', undefined, true);
+    await cleanup.ask('recover', [container.earlier]);
+    await container.detach(cleanup);
+    expect(machine.shell('nft list ruleset; ip link')).not.toMatch(/31000|veth\w+@/);
+  });
+
+  it('leaves containers and their gateway on the old bridge after a rename of its directory', async () => {
+    const old = await attach(agent);
+    await Promise.all([old.serve(80), agent.kill()]);
+    renameSync(join(directory, 'one'), join(directory, 'renamed'));
+    await startAgent('renamed').ask('recover', [old.earlier]);
+    expect(listGateways()).toBe('mesoctl0 10.200.0.1/22\nmesoctl1 10.200.4.1/22');
+    expect(call(machine, old.address, 80)).toBe('10.200.0.1');
+  });
+
+  it('does not return to its stored subnet if another bridge has that now', async () => {
+    await attach(agent);
+    await agent.kill();
+    const configured = startAgent('one', '10.9.0.0/24');
+    await attach(configured);
+    await configured.kill();
+    await attach(startAgent('two', '10.200.0.0/22'));
+    await attach(startAgent('one'));
+    expect(listGateways()).toBe('mesoctl0 10.200.64.1/22\nmesoctl1 10.200.0.1/22');
   });
 
   it('forwards a reused port to the newest container', async () => {

@@ -23,6 +23,7 @@ test('the agent refuses a used host port, and only warns if it cannot limit forw
     networkCniConfigDir: plugins.configDir,
     networkCniPluginsDirs: [plugins.pluginDir],
     publishedPortSources: undefined,
+    recover: 'reconnect' as const,
     workDir: plugins.pluginDir,
   };
   const network = await createAgentNetworks(settings, logger)?.find('web');

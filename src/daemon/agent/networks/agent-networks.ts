@@ -45,6 +45,7 @@ type Settings = Pick<
   | 'networkCniConfigDir'
   | 'networkCniPluginsDirs'
   | 'publishedPortSources'
+  | 'recover'
   | 'workDir'
 >;
 
@@ -82,7 +83,8 @@ export function createAgentNetworks(
     },
   });
   const scopes = new ScopeStore(join(checkpointDirectory(absolute(workDir)), 'scopes'), logger);
-  const sourceFilter = new PortSourceFilter({ sources, stateDir, logger });
+  const isCleanup = settings.recover === 'cleanup';
+  const sourceFilter = new PortSourceFilter({ isCleanup, sources, stateDir, logger });
   const privatePorts = new PrivatePortStore(
     join(checkpointDirectory(absolute(workDir)), 'private-ports.json'),
     logger,
@@ -93,6 +95,7 @@ export function createAgentNetworks(
     onForwardingBlock: (found) => {
       block = found;
     },
+    isCleanup,
     privatePorts,
     scopes,
     sourceFilter,

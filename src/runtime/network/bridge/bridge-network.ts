@@ -34,6 +34,7 @@ import { type BridgeAttachmentPlan, parseBridgeAttachmentPlan } from './bridge-p
 import { connectContainerToBridge, disconnectContainer } from './connect.js';
 import { diagnoseBridge } from './diagnose-bridge.js';
 import { portKey } from './nat-rules.js';
+import { hasBridge } from './open-bridge.js';
 import { countDroppedPackets, countHandshakes, requirePrivateRuleSupport } from './private-rules.js';
 import { withCeilings } from './shaping.js';
 
@@ -78,7 +79,7 @@ class BridgeNetwork implements Network {
     if (!privatePorts?.isEnforced) return;
     privatePorts.filter = {
       requireSupport: () => this.#requirePrivateRuleSupport(),
-      apply: async () => (await (privatePorts.hasGuards ? this.#open() : this.#opening))?.nat.refresh(),
+      apply: async () => (await (privatePorts.hasGuards ? this.#openIfAllowed() : this.#opening))?.nat.refresh(),
       countHandshakes: async () => countHandshakes((await this.#open()).bridge.name),
       countDroppedPackets: async () => countDroppedPackets((await this.#open()).bridge.name),
     };
@@ -102,7 +103,7 @@ class BridgeNetwork implements Network {
       if (read !== undefined) this.#plans.set(containerId, read);
     }
     this.#lastAddress = Math.max(0, ...[...this.#plans.values()].map(({ address }) => ipv4ToNumber(address)));
-    await this.#open();
+    await this.#openIfAllowed();
   }
 
   async plan({
@@ -160,14 +161,14 @@ class BridgeNetwork implements Network {
   async detach({ containerId }: InterfaceRequest, plan: unknown): Promise<void> {
     const own = parseBridgeAttachmentPlan(plan);
     if (own === undefined) return;
-    const { nat } = await this.#open();
+    const nat = (await this.#openIfAllowed())?.nat;
     const ports = listPublishedPorts(own);
-    await allOf([disconnectContainer(own), nat.withdraw(ports)]);
+    await allOf([disconnectContainer(own), nat?.withdraw(ports)]);
     this.#plans.delete(containerId);
     // Republish ports that another container also has: after a restart, it is unknown which published last.
     const others = [...this.#plans.values()].flatMap(listPublishedPorts);
     const shared = others.filter((other) => ports.some((port) => portKey(port) === portKey(other)));
-    await allOf([nat.publish(shared), nat.refresh()]);
+    await allOf([nat?.publish(shared), nat?.refresh()]);
   }
 
   async findProblem(): Promise<string | undefined> {
@@ -193,6 +194,12 @@ class BridgeNetwork implements Network {
     return address;
   }
 
+  /** Resolves to undefined in a cleanup run that has no bridge. Its containers may be on the bridge of another agent. */
+  async #openIfAllowed(): Promise<BridgeMonitor | undefined> {
+    const { isCleanup, stateDir } = this.options;
+    return isCleanup && !(await hasBridge(stateDir)) ? undefined : this.#open();
+  }
+
   #open(): Promise<BridgeMonitor> {
     this.#opening ??= BridgeMonitor.open(this.options, () => [...this.#plans.values()]).catch((error: unknown) => {
       this.#opening = undefined;
@@ -206,7 +213,7 @@ class BridgeNetwork implements Network {
 }
 
 /** Waits for all promises before throwing the first error, so that cleanup cannot race with setup. */
-async function allOf(operations: readonly Promise<unknown>[]): Promise<void> {
+async function allOf(operations: readonly (Promise<unknown> | undefined)[]): Promise<void> {
   const failed = (await Promise.allSettled(operations)).find((result) => result.status === 'rejected');
   if (failed !== undefined) throw failed.reason;
 }

@@ -1,7 +1,15 @@
 /** Determines the bridge's subnet: the configured one, or an unused private one that is then persisted. */
 import { join } from 'node:path';
 import { MesoError } from '../../../base/error.js';
-import { formatSubnet, parseSubnet, type Subnet, subnetContains, subnetsOverlap } from '../../../base/subnet.js';
+import {
+  formatSubnet,
+  gatewayOf,
+  numberToIpv4,
+  parseSubnet,
+  type Subnet,
+  subnetContains,
+  subnetsOverlap,
+} from '../../../base/subnet.js';
 import { writeDurably } from '../../../base/system/durable-file.js';
 import { readOrEmpty } from '../../../base/system/optional-files.js';
 import { chooseSubnet } from './choose-subnet.js';
@@ -45,7 +53,7 @@ export async function findSubnet({ subnet, stateDir, bridge, routes }: SubnetReq
     .filter((range) => range.prefixLength >= WIDE_PREFIX_LENGTH);
   const file = join(stateDir, 'subnet');
   const remembered = parseSubnet((await readOrEmpty(file)).trim());
-  const isInUse = routes.some(({ dev }) => dev === bridge.name);
+  const isInUse = listGatewayDevices(remembered, routes).includes(bridge.name);
   if (remembered !== undefined && (isInUse || !routed.some((range) => subnetsOverlap(remembered, range))))
     return remembered;
   const chosen = chooseSubnet(bridge.number, [...routed, ...(await readPeers())]);
@@ -59,6 +67,12 @@ export async function findSubnet({ subnet, stateDir, bridge, routes }: SubnetReq
     );
   await writeDurably(file, `${formatSubnet(chosen)}\n`);
   return chosen;
+}
+
+/** Returns the devices that have the subnet's gateway address. Each has a local route to it, even while it is down. */
+export function listGatewayDevices(subnet: Subnet | undefined, routes: readonly Partial<Route>[]): readonly string[] {
+  const gateway = subnet && numberToIpv4(gatewayOf(subnet));
+  return routes.flatMap(({ dev = '', dst = '' }) => (dst === gateway ? dev : []));
 }
 
 function includes(outer: Subnet, inner: Subnet): boolean {

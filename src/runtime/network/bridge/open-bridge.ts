@@ -4,12 +4,13 @@
  */
 import { createHash } from 'node:crypto';
 import { mkdir, realpath } from 'node:fs/promises';
+import { MesoError } from '../../../base/error.js';
 import { formatSubnet, gatewayOf, numberToIpv4, parseSubnet, type Subnet } from '../../../base/subnet.js';
 import type { Logger } from '../../../base/system/logger.js';
 import { enableIpForwarding } from '../forwarding.js';
 import { isToolError, runIpJson, runNetworkTool } from '../network-tool.js';
 import type { BridgeAttachmentPlan } from './bridge-plan.js';
-import { findSubnet, type Route } from './find-subnet.js';
+import { findSubnet, listGatewayDevices, type Route } from './find-subnet.js';
 
 const DEFAULT_MTU = 1500;
 const BRIDGE_NAME = /^mesoctl(\d+)$/;
@@ -19,6 +20,8 @@ export interface BridgeOptions {
   readonly subnet?: Subnet | undefined;
   /** The directory for state that must survive a reboot. Created if missing. */
   readonly stateDir: string;
+  /** True for an agent that only stops its containers. It creates no bridge. */
+  readonly isCleanup?: boolean | undefined;
   readonly logger: Logger;
 }
 
@@ -47,20 +50,23 @@ export async function createOrRepairBridge(
   previous: readonly BridgeAttachmentPlan[],
 ): Promise<Bridge> {
   const { stateDir, logger } = options;
-  await mkdir(stateDir, { recursive: true, mode: 0o700 });
   const [links, routes] = await Promise.all([
     runIpJson<Link>(['link', 'show']),
     runIpJson<Route>(['-4', 'route', 'show', 'table', 'all']),
   ]);
-  const address = hardwareAddressOf(await realpath(stateDir));
-  const found = links.find((link) => link.address === address && BRIDGE_NAME.test(link.ifname ?? ''))?.ifname;
+  const { address, found } = await identifyBridge(stateDir, links);
+  if (found === undefined && options.isCleanup) throw new MesoError('LAUNCH_FAILED', 'the agent is only cleaning up');
   const name = found ?? (await addBridge(address, links));
   const number = Number(BRIDGE_NAME.exec(name)?.[1]);
   const subnet = await findSubnet({ subnet: options.subnet, stateDir, bridge: { name, number }, routes });
   const outside = routes.find(({ dst }) => dst === 'default')?.dev;
   const mtu = links.find(({ ifname }) => ifname === outside)?.mtu ?? DEFAULT_MTU;
   // Skip containers that are gone, as after a reboot: their subnets may now be used elsewhere.
-  const alive = previous.filter(({ link }) => links.some(({ ifname }) => ifname === link));
+  // Also skip those whose gateway is on another device, such as the bridge of a renamed work directory.
+  const alive = previous.filter((plan) => {
+    const devices = listGatewayDevices(parseSubnet(plan.subnet), routes);
+    return links.some(({ ifname }) => ifname === plan.link) && (devices.length === 0 || devices.includes(name));
+  });
   const lost = links.filter(({ ifname, master }) => master !== name && alive.some(({ link }) => link === ifname));
   const subnets = [...new Set([formatSubnet(subnet), ...alive.map((plan) => plan.subnet)])];
   const before = routes.flatMap(({ dst = '', dev }) => (dev === name && dst.includes('/') ? [dst] : []));
@@ -74,6 +80,19 @@ export async function createOrRepairBridge(
   await enableIpForwarding(name, stateDir, logger);
   logger.info({ bridge: name, subnet: formatSubnet(subnet), found: found !== undefined }, 'container bridge is ready');
   return { name, subnet, subnets, mtu };
+}
+
+/** Whether the host has the bridge of this state directory. After a rename of the directory, it does not. */
+export async function hasBridge(stateDir: string): Promise<boolean> {
+  return (await identifyBridge(stateDir, await runIpJson<Link>(['link', 'show']))).found !== undefined;
+}
+
+/** Returns the MAC address of the agent's bridge, and the name of the bridge if it exists. */
+async function identifyBridge(stateDir: string, links: readonly Partial<Link>[]) {
+  await mkdir(stateDir, { recursive: true, mode: 0o700 });
+  const address = hardwareAddressOf(await realpath(stateDir));
+  const found = links.find((link) => link.address === address && BRIDGE_NAME.test(link.ifname ?? ''))?.ifname;
+  return { address, found };
 }
 
 /** Derives a locally administered MAC address, which cannot collide with a physical card. */

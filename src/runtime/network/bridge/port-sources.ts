@@ -20,6 +20,8 @@ export interface PortSourceOptions {
   /** Validated IPv4 and IPv6 addresses and subnets. Undefined admits every source. */
   readonly sources: readonly string[] | undefined;
   readonly stateDir: string;
+  /** True for an agent that only stops its containers. `start` then only prepares `script`. */
+  readonly isCleanup?: boolean | undefined;
   readonly logger: Logger;
 }
 
@@ -35,18 +37,19 @@ export class PortSourceFilter {
    * table left by an earlier run instead. Throws ISOLATION_MISSING.
    */
   async start(ports: RangeList): Promise<void> {
-    const { logger, sources, stateDir } = this.options;
+    const { isCleanup, logger, sources, stateDir } = this.options;
     const table = `inet ${TABLE_PREFIX}${createHash('sha256').update(stateDir).digest('hex').slice(0, 8)}`;
     const deletion = `add table ${table}\ndelete table ${table}\n`;
     // This file records that a table was installed, so that an agent that never had the flag need not run nft.
     const marker = join(stateDir, 'limits-port-sources');
     if (sources === undefined) {
-      if (existsSync(marker)) await apply(deletion).then(() => rm(marker));
+      if (!isCleanup && existsSync(marker)) await apply(deletion).then(() => rm(marker));
       return;
     }
     await mkdir(stateDir, { recursive: true, mode: 0o700 });
     await writeFile(marker, '');
     this.script = deletion + buildTable(table, sources, ports);
+    if (isCleanup) return;
     await apply(this.script);
     // Reapply the table periodically, because a firewall reload removes it without notification.
     const logFailure = (error: unknown) =>
