@@ -24,7 +24,7 @@ type ChangeFacts = Pick<AppReport, 'rollout' | 'verdict' | 'versions'>;
 
 /**
  * A verdict without the app's name. `toVerdict` puts the name before `text`, and adds it to `commands` such as
- * `app show`.
+ * `app show`. A command that starts with `mesoctl` is already complete.
  */
 interface Finding {
   readonly code: VerdictCode;
@@ -88,6 +88,7 @@ export function describeRestored({ code }: Verdict): string {
 
 function toVerdict(name: string, { advice, code, commands = [], task, text }: Finding): Verdict {
   const general = commands.map((command) => {
+    if (command.startsWith('mesoctl ')) return command;
     const [, verb, flags] = /^(\S+ \S+)(.*)$/.exec(command) ?? [];
     return `mesoctl ${verb} ${sh`${name}`}${flags}`;
   });
@@ -228,8 +229,11 @@ function remediesOf(app: AppFacts): readonly string[] {
   const isLocked = deployments.length > 0;
   if (lacksClusterImage(app) && (isFirstVersion || !isLocked)) return [WHY];
   const lacksImage = app.instances.some(({ failures }) => failures?.code === 'image-unavailable');
-  if (isFirstVersion && projectUndo === undefined)
-    return [WHY, `app set${isLocked ? ' --force' : ''} ${lacksImage ? '--image IMAGE' : '-- COMMAND'}`];
+  if (isFirstVersion && projectUndo === undefined) {
+    const force = isLocked ? ' --force' : '';
+    if (app.spec.pod !== undefined) return [WHY, `mesoctl app deploy FILE${force}`];
+    return [WHY, `app set${force} ${lacksImage ? '--image IMAGE' : '-- COMMAND'}`];
+  }
   return [WHY, isLocked && rollout !== undefined && isUpdate(rollout) ? 'app abort' : 'app rollback'];
 }
 

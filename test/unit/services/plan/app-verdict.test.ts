@@ -91,6 +91,8 @@ describe('the verdict of an app', () => {
     ['app set web -- COMMAND', 'of a first version', first],
     ['app set web --force -- COMMAND', 'of a first deployment', first, LOCKED],
     ['app set web --image IMAGE', 'of a first pull', first, noImage],
+    ['app deploy FILE --force', 'of the first deployment of a pod', first, LOCKED, spec(podKeys(['a']))],
+    ['app deploy FILE', 'of the first pull of a pod', first, noImage, spec(podKeys(['a']))],
     ['project abort shop', 'in a project', first, { projectUndo: ['mesoctl project abort shop'] }],
     ['image list --cluster', 'to pull a stored image', noImage, stored],
     ['image list --cluster', 'to pull a first stored image', noImage, stored, first, LOCKED],
