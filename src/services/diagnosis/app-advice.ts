@@ -1,7 +1,7 @@
 /** The advice in the verdict of an app, for each cause that the verdict can name. Pure. */
 
 import { sh } from '../../base/text/shell-word.js';
-import { type AgentFeature, describeFeatureRemedy } from '../../wire/agent-features.js';
+import { describeFeatureRemedy } from '../../wire/agent-features.js';
 import { suggestFailureRemedy } from '../api/messages/failure-remedy.js';
 import { adviseOnLoss, firstLossOf } from '../api/messages/loss-messages.js';
 import {
@@ -10,7 +10,7 @@ import {
   localHoldOf,
   volumeReferenceOf,
 } from '../api/messages/network-volume-messages.js';
-import { relevantRejections } from '../api/messages/offer-rejections.js';
+import { describeFullAgentRemedy, relevantRejections } from '../api/messages/offer-rejections.js';
 import type { AppReport } from '../api/reports.js';
 import { uuidOf } from '../records/instance-id.js';
 import type { Instance } from '../records/instances.js';
@@ -394,21 +394,25 @@ function resizeStep(reservation: ReservationStatus): string {
  * make an offer too small.
  */
 export function adviseOnPlacement({ spec, wait }: Pick<AppReport, 'spec' | 'wait'>): Advice {
+  if (wait?.fullAgents?.first.some(({ missingFeature }) => missingFeature))
+    return { text: describeFullAgentRemedy(wait.fullAgents), commands: ['mesoctl agent list'] };
+  if (wait?.isUnsupported) return adviseOnRequirements(spec, wait);
   const reasons = relevantRejections(wait?.offers.rejects).map(({ reason }) => reason);
   const [specific] = reasons.flatMap((reason) => REJECTION_ADVICE[reason] ?? []);
   const advice = specific ?? { text: "Compare what it requests with the free resources and with its role's quota." };
   if (!reasons.includes('UnfulfilledConstraint')) return advice;
-  const { commands = [], text } = adviseOnRequirements(spec, wait?.missingFeature);
+  const { commands = [], text } = adviseOnRequirements(spec, wait);
   if (reasons.length === 1) return { text, commands };
   return { text: `${advice.text} Otherwise: ${text}`, commands: [...(advice.commands ?? []), ...commands] };
 }
 
-/** Advises on unmet agent requirements. A scheduler before 0.4.0 does not report the `missing` feature. */
-function adviseOnRequirements(spec: AppSpec, missing: AgentFeature | undefined): Advice {
+/** Advises on unmet agent requirements. A scheduler before 0.4.0 does not report the missing feature. */
+function adviseOnRequirements(spec: AppSpec, wait: AppReport['wait']): Advice {
+  const missing = wait?.missingFeature;
   const engine = describeDockerEngineRequirement(spec);
   const needsUpgrade = spec.scope !== undefined || needsDockerSemantics(spec) || usesSecretsOrFiles(spec);
   const sentences = [
-    spec.constraints.length === 0
+    spec.constraints.length === 0 || wait?.isUnsupported
       ? 'Add a suitable agent.'
       : 'Add an agent that meets its constraints, or loosen them.',
     engine && `Its ${engine}.`,

@@ -2,6 +2,7 @@
 
 import { formatAge } from '../../base/text/format.js';
 import { sh } from '../../base/text/shell-word.js';
+import { describeFeature } from '../../wire/agent-features.js';
 import { describeNewestCopy } from '../api/messages/copy-messages.js';
 import { adviseOnAwaitedWriter } from '../api/messages/driver-writers.js';
 import { describeFailedCheck, findFailedCheck } from '../api/messages/failed-check.js';
@@ -370,14 +371,16 @@ function findSizeObstacle({ spec, wait }: AppFacts, now: number): Obstacle | und
 function findQueueObstacle(app: AppFacts, now: number): Obstacle | undefined {
   const { instances, lastFailure, reservations = [], spec, wait } = app;
   if (wait === undefined) return undefined;
-  const { delayLeftMs, fullAgents, homeHosts = [], offers } = wait;
+  const { delayLeftMs, fullAgents, homeHosts = [], isUnsupported, missingFeature, offers } = wait;
   const waiting = instances.filter(isQueued);
   // An instance in a crash loop waits for an offer before each restart, which is not what keeps it from being ready.
   if (delayLeftMs > 0 || waiting.some((one) => isInCrashLoop(one, now)))
     return findRecentFailure(app, now) ?? (lastFailure && toFailureObstacle(app, lastFailure));
+  const unsupported = isUnsupported && spec.constraints.length > 0 ? missingFeature : undefined;
   const cause =
     (fullAgents && `it does not fit on ${formatFullAgents(fullAgents)}`) ??
-    describeOfferRejections(offers.rejects, spec, wait.missingFeature) ??
+    (unsupported && `the agents that meet its constraints lack features, such as ${describeFeature(unsupported)}`) ??
+    describeOfferRejections(offers.rejects, spec, missingFeature) ??
     'no agent has offered resources for it';
   // Measure the wait for an agent from the end of the launch backoff (`notBefore`).
   const starts = waiting.map(({ notBefore = wait.since }) => Math.max(wait.since, notBefore));

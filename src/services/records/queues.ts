@@ -14,10 +14,12 @@ export interface LaunchQueueStatus {
   readonly avoidance?: string | undefined;
   /** The hosts for which the instances wait, because their host paths have the app's data. */
   readonly homeHosts?: readonly string[] | undefined;
-  /** `instances: all` only: the agents that lack the resources for their instance. Undefined if there are none. */
+  /** `instances: all` only: the agents that lack the resources or a feature for their instance. Undefined if there are none. */
   readonly fullAgents?: FullAgents | undefined;
   /** A feature that the app needs, and that an agent which meets its constraints lacks. */
   readonly missingFeature?: AgentFeature | undefined;
+  /** True if every agent that meets the app's constraints lacks a feature, such as `missingFeature`. */
+  readonly isUnsupported?: boolean | undefined;
   /** Set if all agents that meet the app's constraints are too small even when idle: their maximum of each resource. */
   readonly largestAgent?: TaskSize | undefined;
   readonly offers: {
@@ -40,6 +42,7 @@ export interface FullAgents {
     readonly agentId: string;
     readonly host: string;
     readonly reason?: OfferRejectionReason | undefined;
+    readonly missingFeature?: AgentFeature | undefined;
   }[];
 }
 

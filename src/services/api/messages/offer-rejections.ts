@@ -1,6 +1,6 @@
 /** Selects and describes the reasons for which offers did not fit. Pure. */
 
-import { type AgentFeature, describeFeature } from '../../../wire/agent-features.js';
+import { type AgentFeature, describeFeature, describeFeatureRemedy } from '../../../wire/agent-features.js';
 import type { FullAgents, OfferRejectionCount, OfferRejectionReason } from '../../records/queues.js';
 import type { AppSpec } from '../../spec/app-spec.js';
 import type { RunSpec } from '../../spec/job-spec.js';
@@ -27,10 +27,20 @@ const AGENT_REASON_TEXTS: Readonly<Partial<Record<OfferRejectionReason, string>>
 
 /** Lists agents with their reasons, such as "node-3 (too few free cpus) and 2 more". */
 export function formatFullAgents({ count, first }: FullAgents): string {
-  const named = first.map(
-    ({ host, reason }) => `${host} (${(reason && AGENT_REASON_TEXTS[reason]) ?? 'no sufficient offer'})`,
-  );
+  const named = first.map(({ host, missingFeature, reason }) => {
+    const text = missingFeature ? `lacks the feature ${missingFeature}` : reason && AGENT_REASON_TEXTS[reason];
+    return `${host} (${text ?? 'no sufficient offer'})`;
+  });
   return `${named.join(', ')}${count > first.length ? ` and ${count - first.length} more` : ''}`;
+}
+
+/** Returns the fix for each different reason of the listed agents. */
+export function describeFullAgentRemedy({ first }: FullAgents): string {
+  const ofResources = 'Free resources there, reduce what the app requests, or exclude the agent with a constraint.';
+  const texts = first.map(({ missingFeature }) =>
+    missingFeature ? describeFeatureRemedy(missingFeature) : ofResources,
+  );
+  return [...new Set(texts)].join(' ');
 }
 
 const REASON_TEXTS: Readonly<Record<OfferRejectionReason, string>> = {

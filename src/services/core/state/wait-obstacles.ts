@@ -11,9 +11,12 @@ const MAX_NAMED_AGENTS = 10;
 type Cluster = Pick<ServicesView, 'agents' | 'region' | 'reservationsOf'> & { readonly capacity: ClusterCapacity };
 
 export function findWaitObstacles(cluster: Cluster, appEntry: AppEntry) {
+  const { capacity } = cluster;
+  const lackedByAll = capacity.isKnown ? capacity.of(resourceProfileOf(appEntry.app.spec)).missingFeature : undefined;
   return {
     fullAgents: findFullAgents(cluster, appEntry),
-    missingFeature: findMissingFeature(cluster, appEntry),
+    missingFeature: lackedByAll ?? findMissingFeature(cluster, appEntry),
+    isUnsupported: lackedByAll && true,
     largestAgent: findLargestAgent(cluster, appEntry),
   };
 }
@@ -33,12 +36,13 @@ function findMissingFeature(cluster: Cluster, { app, offers }: AppEntry): Launch
   return findExcludingFeature(profile, agents, cluster.region);
 }
 
-function findFullAgents({ agents }: Cluster, { slots }: AppEntry): FullAgents | undefined {
+function findFullAgents({ agents, region }: Cluster, { app, slots }: AppEntry): FullAgents | undefined {
   if (slots === undefined || slots.byState.full.size === 0) return undefined;
   const first = [...slots.byState.full].slice(0, MAX_NAMED_AGENTS).map((agentId) => ({
     agentId,
     host: agents.get(agentId)?.host ?? agentId,
     reason: slots.rejections.get(agentId),
+    missingFeature: findExcludingFeature(resourceProfileOf(app.spec), [agents.get(agentId) ?? []].flat(), region),
   }));
   return { count: slots.byState.full.size, first };
 }

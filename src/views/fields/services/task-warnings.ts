@@ -4,7 +4,7 @@ import { groupBy } from '../../../base/group-by.js';
 import { formatCountWithNoun, workloadName } from '../../../base/text/format.js';
 import { sh } from '../../../base/text/shell-word.js';
 import { forcedKillText } from '../../../services/api/messages/failure-remedy.js';
-import { formatFullAgents } from '../../../services/api/messages/offer-rejections.js';
+import { describeFullAgentRemedy, formatFullAgents } from '../../../services/api/messages/offer-rejections.js';
 import { HOST_PATH_REMEDY } from '../../../services/api/messages/symptom.js';
 import type { AppReport } from '../../../services/api/reports.js';
 import {
@@ -109,7 +109,7 @@ function coverageWarning({ rollout, spec, state, wait, wanted }: AppReport): Tas
   return {
     code: 'full-agent',
     message: `It does not fit on ${replaceControlChars(formatFullAgents(wait.fullAgents))}.`,
-    remedy: 'Free resources there, reduce what the app requests, or exclude the agent with a constraint.',
+    remedy: describeFullAgentRemedy(wait.fullAgents),
     commands: wait.fullAgents.first.slice(0, 1).map(({ agentId }) => sh`mesoctl agent show ${agentId}`),
   };
 }
