@@ -56,7 +56,7 @@ const NETWORK_DISKS = ['nbdkit', 'libnbd-bin', 'fuse3', 'xfsprogs'];
 const SERVERS = ['postgresql', 'redis-server', 'nginx', 'default-jdk-headless', 'python3-gunicorn'];
 const CONTAINERS = [
   ...['root', 'iproute2', 'iptables', 'nftables', 'containernetworking-plugins', 'git-history'],
-  ...['passt', 'slirp4netns', 'ufw', 'iperf3'],
+  ...['passt', 'slirp4netns', 'ufw', 'iperf3', 'socat'],
   ...['busybox-static', 'lxc', 'docker-registry', 'e2fsprogs', 'openssl', 'curl', 'procps'],
   ...['bzip2', 'xz-utils', 'zstd'],
 ];

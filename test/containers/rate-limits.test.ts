@@ -3,10 +3,11 @@
  * second one carries 20 Mbit/s. A busy host only lowers a rate or delays a reply, so such a measurement is repeated.
  */
 import { once } from 'node:events';
-import { writeFileSync } from 'node:fs';
+import { existsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { createInterface } from 'node:readline';
 import { text } from 'node:stream/consumers';
-import { afterAll, beforeAll, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { CommandHost } from '../e2e/cli-process.js';
 import { type Cluster, type Daemon, startCluster } from '../harness/cluster.mjs';
 import { FakeHost } from '../harness/fake-host.js';
@@ -21,6 +22,7 @@ let peer: FakeHost;
 let cluster: Cluster;
 let agent: Daemon;
 let commands: CommandHost;
+let inheritedNamespaces: readonly string[];
 
 const mesoctl = (noun: string, verb: string, ...args: readonly string[]) =>
   commands.run([noun, verb, '--master', cluster.master.address, ...args]);
@@ -81,6 +83,8 @@ function buckets(): readonly string[] {
   return own.map(({ dev, options }) => `${/^(ifb|veth)/.exec(dev)?.[0]} ${options.rate}`).sort();
 }
 
+const namespaces = (): readonly string[] => host.try('findmnt', ['-rnt', 'nsfs', '-o', 'TARGET']).stdout.split('\n');
+
 const ifbDevices = () => host.run('ip', ['-br', 'link', 'show', 'type', 'ifb']).match(/^ifb\w{11}/gm) ?? [];
 
 async function deleteApps(...names: readonly string[]): Promise<void> {
@@ -92,6 +96,7 @@ beforeAll(async () => {
   [host, peer] = await Promise.all([FakeHost.open(), FakeHost.open()]);
   host.connect(peer, 'uplink', `${ADDRESS}/24`, '192.0.2.2/24');
   host.shell('tc qdisc add dev uplink root tbf rate 20mbit burst 32k latency 100ms');
+  inheritedNamespaces = namespaces();
   const { launcher } = host;
   commands = new CommandHost({ node: [...launcher, process.execPath] });
   cluster = await startCluster({
@@ -212,6 +217,102 @@ it('starts no limited task if tc fails, and runs no tc for other tasks', async (
   } finally {
     host.run('umount', [tc]);
   }
+});
+
+describe('unsent data of a task that has exited', () => {
+  /** Accepts one connection, reads it from the first line on stdin, and prints the bytes and how the stream ended. */
+  const SINK = `
+import socket, sys
+server = socket.socket()
+server.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 16384)
+server.bind(('192.0.2.2', 0))
+server.listen()
+print(server.getsockname()[1], flush=True)
+connection, total = server.accept()[0], 0
+sys.stdin.readline()
+connection.settimeout(30)
+try:
+    while data := connection.recv(65536): total += len(data)
+    print(total, 'FIN')
+except OSError as error:
+    print(total, type(error).__name__)`;
+  /** Fits in the send buffer, so the sender exits without a reader. */
+  const BYTES = 300_000;
+
+  async function startSink() {
+    const sink = peer.start('python3', ['-c', SINK], { stdio: ['pipe', 'pipe', 'inherit'] });
+    onTestFinished(() => void sink.kill());
+    const lines = createInterface({ input: sink.stdout as NodeJS.ReadableStream })[Symbol.asyncIterator]();
+    const port = (await lines.next()).value;
+    // SO_SNDBUFFORCE (32) does not depend on the host's net.core.wmem_max.
+    const send = `head -c ${BYTES} /dev/zero | socat -u - TCP:192.0.2.2:${port},setsockopt-int=1:32:${4 * BYTES}`;
+    const read = async () => {
+      sink.stdin?.end('\n');
+      return (await lines.next()).value;
+    };
+    return { send, read };
+  }
+
+  const runJob = (command: string, ...flags: readonly string[]) =>
+    mesoctl('job', 'run', '--network', 'bridge', '--user', 'root', ...flags, '--', command);
+
+  /** Waits until a container's namespace has a closed socket with unsent data, and no process. */
+  const untilLingering = () =>
+    until('a container has exited with unsent data', () => {
+      const isUnused = (path: string) => `! readlink /proc/[0-9]*/ns/net | grep -qF "[$(stat -c %i ${path})]"`;
+      const script = (path: string) =>
+        `nsenter --net=${path} ss -Htn state fin-wait-1 | grep -q . && ${isUnused(path)}`;
+      const own = namespaces().filter((path) => !inheritedNamespaces.includes(path));
+      return own.some((path) => host.try('sh', ['-c', script(path)]).status === 0);
+    });
+
+  it('arrives through a rate limit', async () => {
+    const { read, send } = await startSink();
+    const [received, job] = await Promise.all([read(), runJob(send, '--rate-limit', 'net_out=1Mbit')]);
+    expect([received, job.status]).toEqual([`${BYTES} FIN`, 0]);
+    expect(ifbDevices()).toEqual([]);
+  });
+
+  it('arrives at a reader that starts after the exit', async () => {
+    const { read, send } = await startSink();
+    const job = runJob(send);
+    await untilLingering();
+    expect([await read(), (await job).status]).toEqual([`${BYTES} FIN`, 0]);
+  });
+
+  it('arrives from a pod that is being stopped', async () => {
+    const { read, send } = await startSink();
+    const ready = join(cluster.scratchDir, 'trapped');
+    const cmd = `trap '${send}; exit 143' TERM; touch ${ready}; sleep 600 & wait`;
+    const containers = { a: { cmd, user: 'root', grace: '60s' } };
+    await deploy({ kind: 'pod', name: 'sender', network: 'bridge', containers });
+    await until('the pod has started', () => existsSync(ready));
+    const deleted = must('app', 'delete', 'sender', '--yes');
+    await untilLingering();
+    expect(await read()).toBe(`${BYTES} FIN`);
+    await deleted;
+  });
+
+  it.each(['stop', 'kill'] as const)('arrives after a %s and a restart of the agent', async (end) => {
+    const { read, send } = await startSink();
+    await must('job', 'run', '--detach', '--network', 'bridge', '--user', 'root', '--', send);
+    const tasks = (): readonly { id: string; state: string }[] =>
+      JSON.parse(host.run('curl', ['-s', `${cluster.master.url}/tasks`])).tasks;
+    const running = await until('the job runs', () => tasks().find(({ state }) => state === 'TASK_RUNNING'));
+    await untilLingering();
+    await agent[end]();
+    await agent.restart();
+    await untilLingering();
+    expect(await read()).toBe(`${BYTES} FIN`);
+    await expect.poll(() => tasks().find(({ id }) => id === running.id)?.state).toBe('TASK_FINISHED');
+  });
+
+  it('is discarded with a reset and a warning if the peer does not read', async () => {
+    const { read, send } = await startSink();
+    expect((await runJob(`${send}; exit 3`)).status).toBe(3);
+    expect(await read()).toMatch(/^\d+ ConnectionResetError$/);
+    expect(agent.log()).toContain('discarding unsent TCP data');
+  });
 });
 
 it("applies the lower of a task's limit and the agent's ceiling", async () => {

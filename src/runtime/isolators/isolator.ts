@@ -145,7 +145,8 @@ export interface Isolator {
   shrink(container: IsolatedContainer, resources: ContainerResources, isDryRun?: boolean): Promise<void>;
   usage(container: IsolatedContainer): Promise<Partial<mesos.ResourceStatistics>>;
   status(container: IsolatedContainer): Promise<Partial<mesos.ContainerStatus>>;
-  cleanup(containerId: string): Promise<void>;
+  /** May wait for the container's peers, but only briefly if `urgent` is aborted or undefined. */
+  cleanup(containerId: string, urgent?: AbortSignal): Promise<void>;
   /** Stops timers and helper processes when the agent shuts down. Containers keep running. */
   close(): Promise<void>;
   /** Returns the counts of quota project ids, if this isolator allocates them. */

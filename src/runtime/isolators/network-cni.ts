@@ -86,7 +86,7 @@ export function networkCniIsolator(
       checked = checked.then(() => settings?.containers.check(containerId));
     },
     status: async ({ containerId }) => own?.status(containerId) ?? {},
-    cleanup: async (containerId) => own?.cleanup(containerId),
+    cleanup: async (containerId, urgent) => own?.cleanup(containerId, urgent),
   });
 }
 
@@ -251,12 +251,12 @@ class OwnNetworks {
     return parseNetDevStatistics(await readFile(`/proc/${pid}/net/dev`, 'utf8'));
   }
 
-  async cleanup(containerId: string): Promise<void> {
+  async cleanup(containerId: string, urgent: AbortSignal | undefined): Promise<void> {
     this.#roles.delete(containerId);
     await this.#hosts.leave(containerId);
     if (this.#containers.ownerOf(containerId) !== undefined)
       rmSync(this.#directoryOf(containerId), { recursive: true, force: true });
-    await this.#containers.leave(containerId);
+    await this.#containers.leave(containerId, urgent);
   }
 
   #directoryOf(containerId: string): string {

@@ -70,6 +70,10 @@ export class Container implements RunningContainer {
   watches: Promise<readonly (ContainerLimitation | undefined)[]> = Promise.resolve([]);
   /** Serializes resource changes, so that an older one cannot overwrite a newer one. */
   readonly changes = new Semaphore(1);
+  /** Aborted when the container is killed or has failed, which shortens the waits of its cleanup. */
+  readonly urgentCleanup = new AbortController();
+  /** Whether this agent process has sent the stop signal. */
+  isStopping = false;
 
   constructor(
     readonly process: ContainerProcess,
@@ -118,6 +122,7 @@ export class Container implements RunningContainer {
    * out of the cgroup. Init is identified by its parent, the supervisor.
    */
   async kill(): Promise<void> {
+    this.urgentCleanup.abort();
     try {
       if (await this.#isInitAlive()) await stopJoinedInit(this.initPid);
       await this.cgroup?.kill();

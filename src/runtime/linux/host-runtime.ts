@@ -162,9 +162,9 @@ async function readOwnCapabilities(): Promise<bigint> {
 function openNetworks(
   directory: string,
   stateStore: ContainerStateStore,
-  { logger, networks = NO_NETWORKS }: LinuxContainerizerOptions,
+  { clock, logger, networks = NO_NETWORKS }: LinuxContainerizerOptions,
 ): Promise<ContainerNetworks> {
-  return ContainerNetworks.open({ networks, namespaces: new NetworkNamespaces(directory), stateStore, logger });
+  return ContainerNetworks.open({ networks, namespaces: new NetworkNamespaces(directory), stateStore, clock, logger });
 }
 
 interface RootChoice<T> {

@@ -9,6 +9,7 @@ import { Duplex } from 'node:stream';
 import { setTimeout as delay } from 'node:timers/promises';
 import { getErrorMessage, MesoError } from '../../base/error.js';
 import { withoutUndefined } from '../../base/json-object.js';
+import { SIGTERM } from '../../base/signals.js';
 import { deferred } from '../../base/system/deferred.js';
 import type { LabelledCause } from '../../wire/failure-cause.js';
 import type { AbandonedWorkDir } from '../../wire/gen/mesoctl-link.js';
@@ -48,6 +49,7 @@ import { type LimitContext, limitStatistics, nestedLimitStatistics } from '../mo
 import { hasOwnNetwork } from '../network/port-connection.js';
 import { isSameProcess } from '../process/process-tree.js';
 import type { RecordStore } from '../state/record-store.js';
+import type { ContainerStatusRecord } from '../state/records.js';
 import type { ContainerStreams } from '../streams/container-streams.js';
 import { SupervisorStreams } from '../streams/supervisor-streams.js';
 import { findUnsupported, hasOwnLimits } from '../validation/support.js';
@@ -112,6 +114,7 @@ class RunningContainerizer implements LinuxContainerizer {
   readonly #limitContext: LimitContext;
   readonly #outers: TaskGroupContainers;
   #foreign: ForeignContainers = new Map();
+  #isClosed = false;
 
   constructor(
     private readonly options: LinuxContainerizerOptions,
@@ -212,9 +215,11 @@ class RunningContainerizer implements LinuxContainerizer {
 
   async signal(containerId: string, signalNumber: number): Promise<void> {
     await Promise.all(
-      this.#programsOf(containerId).map(async (id) =>
-        this.#running.get(id)?.signal(this.#preparation.docker.translateSignal(id, signalNumber)),
-      ),
+      this.#programsOf(containerId).map(async (id) => {
+        const container = this.#running.get(id);
+        if (container !== undefined && signalNumber === SIGTERM) container.isStopping = true;
+        await container?.signal(this.#preparation.docker.translateSignal(id, signalNumber));
+      }),
     );
   }
 
@@ -337,6 +342,7 @@ class RunningContainerizer implements LinuxContainerizer {
   async close(): Promise<void> {
     await this.#drainWork();
     await this.#launcher.close();
+    this.#isClosed = true;
     await this.machine.ownNetworks?.close();
     await Promise.all(this.machine.isolators.map((isolator) => isolator.close()));
     this.machine.volumeDrivers.close();
@@ -513,7 +519,10 @@ class RunningContainerizer implements LinuxContainerizer {
     await container.watches;
     await left?.remove().catch((error) => this.#warn(container, 'cannot remove a cgroup', error));
     const gpus = this.gpus?.get(containerId);
-    await this.#cleanUp(container);
+    if (!hasSucceeded(record) && !container.isStopping) container.urgentCleanup.abort();
+    await this.#cleanUp(container, container.urgentCleanup.signal);
+    // The shutdown may have interrupted the wait for unsent data. The next agent resumes it and reports the exit.
+    if (this.#isClosed) return;
     const termination =
       record === undefined
         ? killedTermination(containerId, memory, container.limitation)
@@ -537,7 +546,11 @@ class RunningContainerizer implements LinuxContainerizer {
     const cgroup = checkpoint.cgroup === undefined ? undefined : new Cgroup(checkpoint.cgroup);
     const isThisBoot = checkpoint.bootId === this.machine.bootId;
     const initPid = checkpoint.initPid ?? this.#records.findContainer(containerId)?.initPid;
-    if (isThisBoot && initPid !== undefined && (await isSameProcess(supervisorPid, supervisorStartTicks))) {
+    // A container that still delivers data is adopted too, so that its wait does not delay the recovery.
+    const isLive = async () =>
+      (await isSameProcess(supervisorPid, supervisorStartTicks)) ||
+      (hasSucceeded(this.#records.findStatus(containerId)) && this.machine.ownNetworks?.hasUnacknowledged(containerId));
+    if (isThisBoot && initPid !== undefined && (await isLive())) {
       const process = { containerId, pid: initPid, cgroup: checkpoint.cgroup, checkpoint };
       const Kind = kindOf(checkpoint);
       const sharesLimits = !hasOwnLimits({ containerInfo, within });
@@ -560,9 +573,9 @@ class RunningContainerizer implements LinuxContainerizer {
   }
 
   /** Cleans up a container, and its task group container if it was the last child. */
-  async #cleanUp(container: Pick<ContainerSpec, 'containerId' | 'within'>): Promise<void> {
+  async #cleanUp(container: Pick<ContainerSpec, 'containerId' | 'within'>, urgent?: AbortSignal): Promise<void> {
     await this.#oomGroups.leave(container.containerId);
-    await this.#cleanupIsolators(container.containerId);
+    await this.#cleanupIsolators(container.containerId, urgent);
     const outer = this.#outers.leave(container);
     if (outer === undefined) return;
     await this.#cleanupIsolators(outer.containerId);
@@ -578,9 +591,9 @@ class RunningContainerizer implements LinuxContainerizer {
   }
 
   /** Runs `cleanup` in reverse order and continues after failures. */
-  async #cleanupIsolators(containerId: string): Promise<void> {
+  async #cleanupIsolators(containerId: string, urgent?: AbortSignal): Promise<void> {
     for (const isolator of [...this.#isolators].reverse())
-      await isolator.cleanup(containerId).catch((error) => {
+      await isolator.cleanup(containerId, urgent).catch((error) => {
         this.#warn({ containerId }, 'isolator cleanup failed', error, { isolator: isolator.name });
       });
     await this.#preparation.forget(containerId).catch((error) => {
@@ -591,6 +604,10 @@ class RunningContainerizer implements LinuxContainerizer {
   #warn({ containerId }: Pick<Container, 'containerId'>, message: string, error: unknown, fields: object = {}): void {
     this.options.logger.warn({ containerId, ...fields, reason: getErrorMessage(error) }, message);
   }
+}
+
+function hasSucceeded(record: ContainerStatusRecord | undefined): boolean {
+  return record?.launched === true && record.waitStatus === 0;
 }
 
 function kindOf({ containerizer }: ContainerCheckpoint): typeof Container {

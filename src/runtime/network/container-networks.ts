@@ -8,9 +8,11 @@
 
 import { setTimeout as delay } from 'node:timers/promises';
 import { nextBackoffMs } from '../../base/backoff.js';
+import type { Clock } from '../../base/clock.js';
 import { getErrorMessage, MesoError } from '../../base/error.js';
 import { getOrInsert } from '../../base/get-or-insert.js';
 import type { Logger } from '../../base/system/logger.js';
+import { pause } from '../../base/system/pause.js';
 import { createSharedAbortController } from '../../base/system/shared-signal.js';
 import type * as mesos from '../../wire/gen/mesos.js';
 import type { ContainerScopes } from '../containerizer.js';
@@ -22,6 +24,7 @@ import {
   resolveRequestedNetworks,
   type StoredInterface,
 } from './interfaces.js';
+import { linger } from './linger.js';
 import type { NetworkNamespaces } from './namespaces.js';
 import type {
   AttachedInterface,
@@ -35,6 +38,8 @@ import type {
 /** Initial delay of the exponential backoff for failed detaches. */
 const FIRST_RETRY_MS = 1000;
 const LAST_RETRY_MS = 300_000;
+/** Time for a reset to pass the queue of a rate limit, and for the reply to a peer that challenges it. */
+const RESET_DELIVERY_MS = 250;
 
 interface Owner {
   readonly interfaces: readonly StoredInterface[];
@@ -76,6 +81,7 @@ export interface ContainerNetworksSettings {
   readonly networks: NetworkLookup;
   readonly namespaces: NetworkNamespaces;
   readonly stateStore: ContainerStateStore;
+  readonly clock: Clock;
   readonly logger: Logger;
 }
 
@@ -86,6 +92,8 @@ export class ContainerNetworks {
   readonly #ended = new Set<string>();
   /** Serializes the operations on each owner's network. */
   readonly #queues = new Map<string, Promise<void>>();
+  /** The result of `#linger` for each namespace whose last process has exited. */
+  readonly #lingering = new Map<string, Promise<boolean>>();
   readonly #closing = createSharedAbortController();
 
   private constructor(private readonly settings: ContainerNetworksSettings) {
@@ -152,6 +160,15 @@ export class ContainerNetworks {
     return this.#nested.find(containerId)?.ownerId ?? (this.#owners.find(containerId) && containerId);
   }
 
+  /** Whether a container's namespace has sent or queued anything that a peer has not acknowledged. Never rejects. */
+  async hasUnacknowledged(containerId: string): Promise<boolean> {
+    const counted = this.settings.namespaces.countUnacknowledged(this.ownerOf(containerId) ?? containerId);
+    return counted.then(
+      ({ sockets }) => sockets > 0,
+      () => false,
+    );
+  }
+
   /** Mounts that new containers must unmount so that they do not pin namespaces. */
   get mounts(): readonly string[] {
     return this.settings.namespaces.mounts;
@@ -190,6 +207,7 @@ export class ContainerNetworks {
     const isOwner = ownerId === containerId;
     // Register first, so that the network is not released concurrently.
     if (!isOwner) await this.#nested.save(containerId, { ownerId, names, role });
+    this.#lingering.delete(ownerId);
     await this.#serialize(ownerId, () =>
       this.#provide(ownerId, wanted, isOwner ? { limits, names, role, scopes, signal } : { limits, role, scopes }),
     );
@@ -200,23 +218,60 @@ export class ContainerNetworks {
 
   /**
    * Releases the network of a container that exited or failed to launch; unknown containers are ignored. A detach error
-   * is thrown and retried in the background.
+   * is thrown and retried in the background. The last container of a namespace first waits for the delivery of unsent
+   * data, but only briefly if `urgent` is aborted or undefined.
    */
-  async leave(containerId: string): Promise<void> {
+  async leave(containerId: string, urgent?: AbortSignal): Promise<void> {
     const member = this.#nested.find(containerId);
     await this.#nested.drop(containerId);
     if (this.#owners.find(containerId) !== undefined) this.#ended.add(containerId);
     else await this.#owners.drop(containerId);
     const ownerId = member?.ownerId ?? containerId;
-    await this.#releaseIfUnused(ownerId).catch((error) => {
+    await this.#releaseIfUnused(ownerId, urgent).catch((error) => {
       void this.#retry(ownerId);
       throw error;
     });
   }
 
-  async #releaseIfUnused(ownerId: string): Promise<void> {
+  async #releaseIfUnused(ownerId: string, urgent?: AbortSignal): Promise<void> {
+    const owner = this.#owners.find(ownerId);
+    // A task group waits with its last task, so that the group's container can still accept new tasks.
+    const hasExited = owner !== undefined && (owner.names === undefined || this.#ended.has(ownerId));
+    if (!hasExited || this.#hasNestedMembers(ownerId)) return;
+    if (!(await getOrInsert(this.#lingering, ownerId, () => this.#linger(ownerId, urgent)))) return;
     const isUnused = () => this.#ended.has(ownerId) && !this.#hasNestedMembers(ownerId);
     if (isUnused()) await this.#serialize(ownerId, async () => (isUnused() ? this.#release(ownerId) : undefined));
+  }
+
+  /**
+   * Waits for the delivery of unsent data, and resets the connections that miss the deadline. Resolves to false if the
+   * network must stay, for a new container or for the next agent. Never rejects.
+   */
+  async #linger(ownerId: string, urgent: AbortSignal | undefined): Promise<boolean> {
+    const { clock, logger, namespaces } = this.settings;
+    const { signal } = this.#closing;
+    try {
+      const left = await linger({
+        clock,
+        count: () => namespaces.countUnacknowledged(ownerId),
+        pause: (ms) => pause(ms, signal).then(() => !signal.aborted && !this.#hasNestedMembers(ownerId)),
+        isUrgent: () => urgent?.aborted ?? true,
+      });
+      if (left === undefined || this.#hasNestedMembers(ownerId)) return false;
+      if (left.bytes === 0) return true;
+      logger.warn(
+        { containerId: ownerId, ...left },
+        'discarding unsent TCP data of an exited container: its peers did not acknowledge the data in time',
+      );
+      await namespaces.resetUnacknowledged(ownerId);
+      await pause(RESET_DELIVERY_MS, signal);
+    } catch (error) {
+      logger.warn(
+        { containerId: ownerId, reason: getErrorMessage(error) },
+        'cannot query the TCP sockets of an exited container; its unsent data may be lost',
+      );
+    }
+    return true;
   }
 
   /** Retries the release without logging, because the caller has reported the first error. */
@@ -274,6 +329,7 @@ export class ContainerNetworks {
       await namespaces.remove(ownerId);
     }
     this.#ended.delete(ownerId);
+    this.#lingering.delete(ownerId);
     await this.#owners.drop(ownerId);
   }
 

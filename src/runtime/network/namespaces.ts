@@ -8,6 +8,15 @@ import { getErrorMessage, MesoError } from '../../base/error.js';
 import { isContainerId } from '../cgroups/root.js';
 import { SystemHelper } from '../process/system-helper.js';
 
+const VERBS = { create: '+', remove: '-', 'list sockets': '?', 'reset sockets': '!' } as const;
+
+/** The TCP sockets of a namespace whose data or FIN the peer has not acknowledged. */
+export interface UnacknowledgedData {
+  readonly sockets: number;
+  /** Zero if only FINs are outstanding. */
+  readonly bytes: number;
+}
+
 export class NetworkNamespaces {
   readonly #helper: SystemHelper;
   #isMounted: boolean;
@@ -34,7 +43,7 @@ export class NetworkNamespaces {
     mkdirSync(this.directory, { recursive: true, mode: 0o700 });
     this.#isMounted = true;
     try {
-      await this.#request('+', containerId);
+      await this.#request('create', containerId);
     } catch (error) {
       throw new MesoError('LAUNCH_FAILED', `cannot create a network namespace: ${getErrorMessage(error)}`, {
         cause: error,
@@ -46,7 +55,19 @@ export class NetworkNamespaces {
 
   /** Unmounts a namespace, which the kernel destroys after its last process. Idempotent. */
   async remove(containerId: string): Promise<void> {
-    if (this.#stat(this.#fileOf(containerId)) !== undefined) await this.#request('-', containerId);
+    if (this.#stat(this.#fileOf(containerId)) !== undefined) await this.#request('remove', containerId);
+  }
+
+  /** Queries the kernel's socket list. A namespace that is not mounted has no sockets. */
+  async countUnacknowledged(containerId: string): Promise<UnacknowledgedData> {
+    const [sockets = 0, bytes = 0] =
+      this.find(containerId) === undefined ? [] : (await this.#request('list sockets', containerId)).map(Number);
+    return { sockets, bytes };
+  }
+
+  /** Resets the connections that `countUnacknowledged` counts, if the kernel supports that. */
+  async resetUnacknowledged(containerId: string): Promise<void> {
+    await this.#request('reset sockets', containerId);
   }
 
   /** Returns the namespace's path, or undefined if it is not mounted. */
@@ -75,8 +96,8 @@ export class NetworkNamespaces {
     return lstatSync(path, { throwIfNoEntry: false });
   }
 
-  async #request(verb: '+' | '-', containerId: string): Promise<void> {
+  async #request(what: keyof typeof VERBS, containerId: string): Promise<readonly string[]> {
     if (!isContainerId(containerId)) throw new MesoError('INTERNAL', `invalid container ID "${containerId}"`);
-    await this.#helper.request(verb === '+' ? 'create' : 'remove', Buffer.from(`${verb}${containerId}\n`));
+    return this.#helper.find(what, Buffer.from(`${VERBS[what]}${containerId}\n`));
   }
 }

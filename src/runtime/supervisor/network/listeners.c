@@ -28,8 +28,6 @@
 /* INET_DIAG_CGROUP_ID of Linux 5.7, which older headers lack. */
 #define CGROUP_ATTRIBUTE 21
 
-typedef void (*on_socket)(void *context, uint16_t port, uint64_t cgroup);
-
 static uint64_t cgroup_of(const struct nlmsghdr *message) {
   const struct inet_diag_msg *found = NLMSG_DATA(message);
   int length = (int)(message->nlmsg_len - NLMSG_LENGTH(sizeof *found));
@@ -40,13 +38,13 @@ static uint64_t cgroup_of(const struct nlmsghdr *message) {
   return cgroup;
 }
 
-static int request_dump(int kernel, uint8_t family) {
+static int request_dump(int kernel, uint8_t family, uint32_t states) {
   struct {
     struct nlmsghdr header;
     struct inet_diag_req_v2 body;
   } request = {
       .header = {.nlmsg_len = sizeof request, .nlmsg_type = SOCK_DIAG_BY_FAMILY, .nlmsg_flags = NLM_F_REQUEST | NLM_F_DUMP},
-      .body = {.sdiag_family = family, .sdiag_protocol = IPPROTO_TCP, .idiag_states = 1U << TCP_LISTEN},
+      .body = {.sdiag_family = family, .sdiag_protocol = IPPROTO_TCP, .idiag_states = states},
   };
   return send(kernel, &request, sizeof request, 0) < 0 ? -1 : 0;
 }
@@ -63,24 +61,24 @@ static int read_dump(int kernel, on_socket callback, void *context) {
         errno = -((const struct nlmsgerr *)NLMSG_DATA(message))->error;
         return -1;
       }
-      const struct inet_diag_msg *found = NLMSG_DATA(message);
-      callback(context, ntohs(found->id.idiag_sport), cgroup_of(message));
+      callback(context, message);
     }
   }
 }
 
-static int list(on_socket callback, void *context) {
+int list_tcp_sockets(uint32_t states, on_socket callback, void *context) {
   static const uint8_t families[] = {AF_INET, AF_INET6};
   int result = 0, kernel = socket(AF_NETLINK, SOCK_DGRAM | SOCK_CLOEXEC, NETLINK_SOCK_DIAG);
   if (kernel < 0) return -1;
   for (size_t i = 0; result == 0 && i < sizeof families; i++)
-    result = request_dump(kernel, families[i]) < 0 || read_dump(kernel, callback, context) < 0 ? -1 : 0;
+    result = request_dump(kernel, families[i], states) < 0 || read_dump(kernel, callback, context) < 0 ? -1 : 0;
   close_quietly(kernel);
   return result;
 }
 
-static void write_socket(void *out, uint16_t port, uint64_t cgroup) {
-  fprintf(out, " %u:%llu", port, (unsigned long long)cgroup);
+static void write_socket(void *out, const struct nlmsghdr *message) {
+  const struct inet_diag_msg *found = NLMSG_DATA(message);
+  fprintf(out, " %u:%llu", ntohs(found->id.idiag_sport), (unsigned long long)cgroup_of(message));
 }
 
 int serve_listeners(void) {
@@ -90,7 +88,7 @@ int serve_listeners(void) {
     size_t size = 0;
     FILE *found = open_memstream(&sockets, &size);
     if (found == NULL) return 1;
-    int error = list(write_socket, found) < 0 ? errno : 0;
+    int error = list_tcp_sockets(1U << TCP_LISTEN, write_socket, found) < 0 ? errno : 0;
     if (fclose(found) != 0) return 1;
     int written = printf("%d%s\n", error, error == 0 ? sockets : "");
     free(sockets);
@@ -99,14 +97,14 @@ int serve_listeners(void) {
   return 0;
 }
 
-static void note_cgroup(void *has_cgroup, [[maybe_unused]] uint16_t port, uint64_t cgroup) {
-  if (cgroup != 0) *(bool *)has_cgroup = true;
+static void note_cgroup(void *has_cgroup, const struct nlmsghdr *message) {
+  if (cgroup_of(message) != 0) *(bool *)has_cgroup = true;
 }
 
 int listeners_probe(void) {
   bool has_cgroup = false;
   int own = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
-  int result = own >= 0 && listen(own, 1) == 0 ? list(note_cgroup, &has_cgroup) : -1;
+  int result = own >= 0 && listen(own, 1) == 0 ? list_tcp_sockets(1U << TCP_LISTEN, note_cgroup, &has_cgroup) : -1;
   close_quietly(own);
   if (result == 0 && !has_cgroup) {
     errno = EOPNOTSUPP;

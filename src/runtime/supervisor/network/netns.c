@@ -1,6 +1,8 @@
 /*
  * Keeps network namespaces alive without a process by bind-mounting them on files. A request on stdin is a line:
- * "+NAME" creates one and "-NAME" removes it. The response on stdout is a line with the decimal errno, 0 on success.
+ * "+NAME" creates one and "-NAME" removes it. "?NAME" counts its TCP sockets that await an acknowledgement, and "!NAME"
+ * also resets them. The response on stdout is a line with the decimal errno (0 on success), the number of those sockets
+ * and their unacknowledged bytes.
  *
  * The directory is its own mount, so that a container can detach all inherited namespaces at once. It is unmounted when
  * the agent disconnects, unless it still has namespaces.
@@ -10,7 +12,11 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <linux/inet_diag.h>
+#include <linux/sock_diag.h>
 #include <net/if.h>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
 #include <sched.h>
 #include <signal.h>
 #include <stdio.h>
@@ -21,10 +27,22 @@
 #include <unistd.h>
 
 #include "files.h"
+#include "network/listeners.h"
+#include "network/network.h"
 
 #define OWN_NAMESPACE "/proc/self/ns/net"
 /* Namespaces of containers are named by UUID. */
 #define MAX_NAME_BYTES 64
+/* The states in which a socket's send queue ends with a FIN, which counts as one byte. */
+#define FIN_STATES (1U << TCP_FIN_WAIT1 | 1U << TCP_CLOSING | 1U << TCP_LAST_ACK)
+/* A subflow of a closed MPTCP socket stays established while it has data. */
+#define SENDING_STATES (FIN_STATES | 1U << TCP_ESTABLISHED | 1U << TCP_CLOSE_WAIT)
+
+struct unacknowledged {
+  unsigned long long sockets, bytes;
+  /* The sock_diag socket through which each socket is reset, or -1. */
+  int reset;
+};
 
 static int make_shared_mount(const char *path) {
   /* EINVAL means that the path is not a mount point yet. */
@@ -75,11 +93,38 @@ static int remove_one(const char *path) {
   return unlink(path) < 0 && errno != ENOENT ? errno : 0;
 }
 
-static int handle_request(const char *directory, const char *request, int host) {
+static void count_socket(void *context, const struct nlmsghdr *message) {
+  struct unacknowledged *total = context;
+  const struct inet_diag_msg *found = NLMSG_DATA(message);
+  if (found->idiag_wqueue == 0) return;
+  total->sockets++;
+  total->bytes += found->idiag_wqueue - (FIN_STATES >> found->idiag_state & 1);
+  struct {
+    struct nlmsghdr header;
+    struct inet_diag_req_v2 body;
+  } request = {
+      .header = {.nlmsg_len = sizeof request, .nlmsg_type = SOCK_DESTROY, .nlmsg_flags = NLM_F_REQUEST},
+      .body = {.sdiag_family = found->idiag_family, .sdiag_protocol = IPPROTO_TCP, .id = found->id},
+  };
+  /* Errors are ignored, because the socket may be gone and not every kernel has SOCK_DESTROY. */
+  if (total->reset >= 0) send(total->reset, &request, sizeof request, 0);
+}
+
+static int count_unacknowledged(const char *path, int host, bool resets, struct unacknowledged *total) {
+  if (network_enter(path) < 0) return errno;
+  total->reset = resets ? socket(AF_NETLINK, SOCK_DGRAM | SOCK_CLOEXEC, NETLINK_SOCK_DIAG) : -1;
+  int error = list_tcp_sockets(SENDING_STATES, count_socket, total) < 0 ? errno : 0;
+  close_quietly(total->reset);
+  if (setns(host, CLONE_NEWNET) < 0) _exit(1);
+  return error;
+}
+
+static int handle_request(const char *directory, const char *request, int host, struct unacknowledged *total) {
   char path[4096];
   const char *name = request + 1;
   if (name[0] == '\0' || name[0] == '.' || strchr(name, '/') != NULL) return EINVAL;
   if ((size_t)snprintf(path, sizeof path, "%s/%s", directory, name) >= sizeof path) return ENAMETOOLONG;
+  if (request[0] == '?' || request[0] == '!') return count_unacknowledged(path, host, request[0] == '!', total);
   return request[0] == '+' ? create_one(path, host) : request[0] == '-' ? remove_one(path) : EINVAL;
 }
 
@@ -95,8 +140,9 @@ int serve_networks(const char *directory) {
     size_t length = strcspn(request, "\n");
     if (request[length] != '\n') return 2;
     request[length] = '\0';
-    int error = make_shared_mount(directory) < 0 ? errno : handle_request(directory, request, host);
-    if (printf("%d\n", error) < 0 || fflush(stdout) != 0) break;
+    struct unacknowledged total = {0};
+    int error = make_shared_mount(directory) < 0 ? errno : handle_request(directory, request, host, &total);
+    if (printf("%d %llu %llu\n", error, total.sockets, total.bytes) < 0 || fflush(stdout) != 0) break;
   }
   /* This fails while the directory still has namespaces. */
   umount2(directory, UMOUNT_NOFOLLOW);
