@@ -5,7 +5,7 @@ const LABEL = 'mesoctl.launch-wait';
 const MAX_PATH_LENGTH = 260;
 
 export const HOST_PATH_REMEDY =
-  'Check that file system and its server. The tasks start when it responds, and you can stop them meanwhile.';
+  'Check that file system and its server. The tasks start if it responds before their launch timeout, and you can stop them meanwhile.';
 export const STUCK_AGENT_REASON = 'it completes neither launches nor kills, so it gets no new tasks';
 export const STUCK_AGENT_REMEDY =
   'Check that machine for a disk or a share that hangs. Then restart its agent, with SIGKILL if necessary, which keeps its tasks running. It gets tasks again once it completes a launch or a kill.';

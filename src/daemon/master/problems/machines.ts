@@ -221,6 +221,6 @@ function addImpaired({ now, onsets }: Observation, agent: AgentView, causes: Mac
         title: `containers of another work directory run on ${name}`,
         reason: `no agent manages ${formatCountWithNoun(containers, 'container')} of ${path}, so a task may be running twice`,
       },
-      `To stop them, stop the agent on ${name}, run its command once with "${sh`--work-dir ${path} --recover cleanup`}", and start it as usual. If that directory belongs to a second agent, start that agent instead.`,
+      `To stop them, stop the agent on ${name}, run its command once with "${sh`--work-dir ${path} --recover cleanup`}" in place of its own --work-dir, and start it as usual. If that directory belongs to a second agent, start that agent instead.`,
     );
 }
