@@ -9,12 +9,15 @@ const CONFIG = '/sys/kernel/config/nullb';
 /** Both disks need 50 ms for an operation. The first does one at a time, and the second has capacity to spare. */
 const QUEUE_DEPTHS = { nullb0: 1, nullb1: 64 };
 /** The busy container's processes, by disk. Those of the second disk start last. */
-const BUSY_WRITERS = { nullb0: 30, nullb1: 4 };
+const BUSY_READERS = { nullb0: 12, nullb1: 4 };
 /** The history sees all times multiplied by this, so that its minute takes 15 s. */
 const SPEEDUP = 4;
 
-/** Distinct offsets keep the kernel from merging the requests of different writers. */
-const write = (disk, index = 0) => `dd if=/dev/zero of=/dev/${disk} bs=4k seek=${index}M oflag=direct`;
+/**
+ * Distinct offsets keep the kernel from merging the requests of different readers. Writes would not queue fairly, because
+ * mq-deadline admits only a few at a time.
+ */
+const read = (disk, index = 0) => `dd if=/dev/${disk} of=/dev/null bs=4k skip=${index}M iflag=direct`;
 
 function createDisks() {
   execFileSync('modprobe', ['null_blk', 'nr_devices=0']);
@@ -25,9 +28,13 @@ function createDisks() {
       writeFileSync(`${CONFIG}/${disk}/${name}`, String(value));
     writeFileSync(`/sys/block/${disk}/queue/scheduler`, 'mq-deadline');
     writeFileSync(`/sys/block/${disk}/queue/nr_requests`, '64');
+    // Serves requests in the order of their arrival. By default, a sequential reader gets several turns in a row.
+    for (const [name, value] of Object.entries({ fifo_batch: 1, read_expire: 0 }))
+      writeFileSync(`/sys/block/${disk}/queue/iosched/${name}`, String(value));
   }
 }
 
+/** Returns a function that removes the containers and the disks. */
 export function addNeighbourCases(runner) {
   const settings = { cgroupsRoot: 'mesos-neighbours' };
   const containers = new GuestContainers(() => settings);
@@ -59,28 +66,28 @@ export function addNeighbourCases(runner) {
     settings.isolation = (await findStrongestIsolation(settings)).isolation;
     check(settings.isolation.includes('cgroups/io'), `auto selects ${settings.isolation}`);
     createDisks();
-    const writers = [await launch(write('nullb0')), await launch(write('nullb1'))];
-    const [saturated, spare] = writers;
+    const readers = [await launch(read('nullb0')), await launch(read('nullb1'))];
+    const [saturated, spare] = readers;
     const isWaiting = (id) => history.ratesOf(id)?.disk_wait_share > 0.5;
-    await sampleUntil('both writers wait most of the time', () => writers.every(isWaiting));
+    await sampleUntil('both readers wait most of the time', () => readers.every(isWaiting));
     const startedAt = now();
     await sampleUntil('the usual wait is known', () => now() - startedAt > 125);
-    for (const id of writers) checkEqual(history.findDiskNeighbour(id), undefined, 'the neighbour on an idle disk');
+    for (const id of readers) checkEqual(history.findDiskNeighbour(id), undefined, 'the neighbour on an idle disk');
 
-    const commands = Object.entries(BUSY_WRITERS).flatMap(([disk, length]) =>
-      Array.from({ length }, (_, i) => write(disk, i + 1)),
+    const commands = Object.entries(BUSY_READERS).flatMap(([disk, length]) =>
+      Array.from({ length }, (_, i) => read(disk, i + 1)),
     );
     const busy = await launch(`${commands.join(' & ')} & wait`);
-    // Nothing is sampled while the writers start, because a wait that rises over several minutes becomes the usual one.
-    await until('the busy container writes to both disks', () => {
+    // Nothing is sampled while the readers start, because a wait that rises over several minutes becomes the usual one.
+    await until('the busy container reads from both disks', () => {
       const disks = [...gauges.readIo(running.at(-1).pid, busy).disks.values()];
-      return disks.filter(({ writes }) => writes > 0).length === 2;
+      return disks.filter(({ reads }) => reads > 0).length === 2;
     });
     // A busy host can stall the guest, which lengthens the waits on both disks for a while.
     const { containerId, share, waitRatio } = await sampleUntil(
       'a neighbour is named on the saturated disk, but not on the other one that it dominates',
       () =>
-        history.ratesOf(busy)?.disk_write_ops > 2 * history.ratesOf(spare).disk_write_ops &&
+        history.ratesOf(busy)?.disk_read_ops > 2 * history.ratesOf(spare).disk_read_ops &&
         history.findDiskNeighbour(spare) === undefined &&
         history.findDiskNeighbour(saturated),
     );
@@ -88,16 +95,13 @@ export function addNeighbourCases(runner) {
     return `${waitRatio.toFixed(1)} times the usual wait, with a share of ${share.toFixed(2)}`;
   }
 
-  /** The writers would slow down the later cases, which also load null_blk with their own parameters. */
-  async function cleanUp() {
+  runner.add('neighbours: the busy task is named, and no task on an idle disk', run, { deadlineMs: 4 * SLOW_MS });
+  return async () => {
     for (const container of running) await containers.destroy(container);
+    await containers.close();
     if (!existsSync(CONFIG)) return;
     for (const disk of Object.keys(QUEUE_DEPTHS)) rmdirSync(`${CONFIG}/${disk}`);
+    // Other cases load the module with their own parameters.
     execFileSync('modprobe', ['-r', 'null_blk']);
-  }
-
-  runner.add('neighbours: the busy task is named, and no task on an idle disk', () => run().finally(cleanUp), {
-    deadlineMs: 4 * SLOW_MS,
-  });
-  return () => containers.close();
+  };
 }
