@@ -20,7 +20,15 @@ function setUp(cgroup = '/nonexistent/task') {
   const used = new Map<string, number>();
   const evicted: string[] = [];
   const time = { monotonicMs: 0, unixMs: 0 };
-  const total = { cgroup: dirname(cgroup), limitMb: 1000, availableMb: 1000, hits: 0, stallPercent: 0 };
+  const total = {
+    cgroup: dirname(cgroup),
+    limitMb: 1000,
+    availableMb: 1000,
+    hits: 0,
+    refaults: 0,
+    refaultsPerHit: 1,
+    stallPercent: 0,
+  };
   const guard = new MemoryGuard({
     config: { qosController: undefined },
     clock: { now: () => time },
@@ -28,8 +36,8 @@ function setUp(cgroup = '/nonexistent/task') {
     view: { frameworks, agentInfo: { hostname: 'a1', resources: mem(1000) } },
     gauges: {
       readHostMemory: () => host,
-      readTotalLimit: () => total,
-      readMemoryStallPercent: () => total.stallPercent,
+      readTotalLimit: () => ({ ...total }),
+      readStallPercent: () => total.stallPercent,
       readHeldMemory: (_pid, id) => ({ cgroup, memMb: used.get(id) ?? 0 }),
     },
     containerizer: { destroy: async (id) => void evicted.push(id) },
@@ -47,6 +55,7 @@ function setUp(cgroup = '/nonexistent/task') {
     for (let second = 0; second < seconds; second++) {
       time.monotonicMs += 1000;
       total.hits += hits;
+      total.refaults += hits * total.refaultsPerHit;
       guard.check();
     }
   };
@@ -103,6 +112,7 @@ test.each([
   ['the tasks stall less', { stallPercent: 39 }, 1],
   ['page cache or swap space is left', { availableMb: 50 }, 1],
   ['the task stalls only at its own limit', {}, 0],
+  ['the tasks read only new data', { refaultsPerHit: 0 }, 1],
   ['the task is outside that limit, as in Docker Engine', { cgroup: '/nonexist' }, 1],
 ])('nothing is evicted at the limit of all tasks if %s', (_, difference, hits) => {
   const { evicted, run, start, total } = setUp();

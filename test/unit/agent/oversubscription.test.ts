@@ -294,15 +294,17 @@ describe('the gauges', () => {
     const cgroup = join(directory, 'cg/all');
     const gauges = new ResourceUsageReader({ proc: directory, cgroupMount: join(directory, 'cg'), cgroupsRoot: 'all' });
     write('cg/all/memory.max', 'max\n');
-    expect([gauges.readTotalLimit(), gauges.readMemoryStallPercent(cgroup)]).toEqual([undefined, 0]);
+    expect([gauges.readTotalLimit(), gauges.readStallPercent(cgroup)]).toEqual([undefined, 0]);
     write('meminfo', 'SwapFree: 2048 kB\n');
     write('cg/all/memory.max', `${100 * 2 ** 20}\n`);
     write('cg/all/memory.current', `${99 * 2 ** 20}\n`);
-    write('cg/all/memory.stat', `active_file ${4 * 2 ** 20}\n`);
+    write('cg/all/memory.stat', `active_file ${4 * 2 ** 20}\nworkingset_refault_anon 1\nworkingset_refault_file 2\n`);
     write('cg/all/memory.events.local', 'low 0\nmax 12\noom 0\n');
     write('cg/all/memory.pressure', 'some avg10=72.50 avg60=9.00 avg300=1.00 total=1\nfull avg10=3.00 total=1\n');
-    expect(gauges.readTotalLimit()).toEqual({ cgroup, limitMb: 100, availableMb: 7, hits: 12 });
-    expect(gauges.readMemoryStallPercent(cgroup)).toBe(72.5);
+    expect(gauges.readTotalLimit()).toEqual({ cgroup, limitMb: 100, availableMb: 7, hits: 12, refaults: 3 });
+    expect(gauges.readStallPercent(cgroup)).toBe(72.5);
+    write('cg/all/io.pressure', 'some avg10=90.00 avg60=9.00 avg300=1.00 total=1\n');
+    expect(gauges.readStallPercent(cgroup)).toBe(90);
   });
 
   test('find the cgroup of a container', () => {

@@ -56,6 +56,8 @@ export interface TotalLimitReading {
   readonly availableMb: number;
   /** Cumulative number of times that the tasks reached the limit. */
   readonly hits: number;
+  /** Cumulative number of pages that the kernel had reclaimed, and had to read again. */
+  readonly refaults: number;
 }
 
 export interface ProcAndCgroupPaths {
@@ -107,12 +109,18 @@ export class ResourceUsageReader {
     const { cgroup, headroomMb, limitMb } = found;
     const swapMb = meminfoMb(readOrEmptySync(join(this.paths.proc, 'meminfo')), 'SwapFree');
     const hits = parseFlatKeyed(readOrEmptySync(join(cgroup, 'memory.events.local'))).get('max') ?? 0;
-    return { cgroup, limitMb, availableMb: headroomMb + swapMb, hits };
+    const stat = parseFlatKeyed(readOrEmptySync(join(cgroup, 'memory.stat')));
+    const refaults = (stat.get('workingset_refault_file') ?? 0) + (stat.get('workingset_refault_anon') ?? 0);
+    return { cgroup, limitMb, availableMb: headroomMb + swapMb, hits, refaults };
   }
 
-  /** Returns the percentage of about the last 10 s in which a process of the cgroup waited for memory. It is 0 without PSI. */
-  readMemoryStallPercent(cgroup: string): number {
-    return Number(/^some avg10=(\S+)/m.exec(readOrEmptySync(join(cgroup, 'memory.pressure')))?.[1] ?? 0);
+  /**
+   * Returns the percentage of about the last 10 s in which a process of the cgroup waited for memory or for a disk. It is
+   * 0 without PSI. The kernel counts the wait for a reclaimed page as memory pressure only if the page was active.
+   */
+  readStallPercent(cgroup: string): number {
+    const read = (file: string) => Number(/^some avg10=(\S+)/m.exec(readOrEmptySync(join(cgroup, file)))?.[1] ?? 0);
+    return Math.max(read('memory.pressure'), read('io.pressure'));
   }
 
   /** Reads the host's memory. Free swap on a disk counts as available. */

@@ -39,7 +39,7 @@ interface MemoryGuardOptions {
   readonly logger: Logger;
   readonly gauges: Pick<
     ResourceUsageReader,
-    'readHeldMemory' | 'readHostMemory' | 'readMemoryStallPercent' | 'readTotalLimit'
+    'readHeldMemory' | 'readHostMemory' | 'readStallPercent' | 'readTotalLimit'
   >;
   readonly view: Pick<AgentView, 'agentInfo' | 'frameworks'>;
   readonly containerizer: Pick<Containerizer, 'destroy'>;
@@ -62,7 +62,7 @@ export class MemoryGuard {
   #measured: readonly Candidate[] = [];
   #restUntilMs = 0;
   /** The start of the current window. Undefined while the tasks are clear of their combined limit. */
-  #window: { readonly atMs: number; readonly hits: number } | undefined;
+  #window: (TotalLimitReading & { readonly atMs: number }) | undefined;
   /** The containers whose scores are being written. A newer score waits, so that the older one cannot replace it. */
   readonly #writing = new Set<string>();
 
@@ -120,21 +120,23 @@ export class MemoryGuard {
     return cause === undefined ? termination : { ...termination, cause, failureCause: 'host-memory' };
   }
 
-  /** Returns the limit of all tasks at the end of each window in which they had filled it, and reached it again. */
+  /** Returns the limit of all tasks at the end of each window in which they filled it, and read reclaimed pages again. */
   #findExhaustedLimit(atMs: number): TotalLimitReading | undefined {
     const limit = this.options.gauges.readTotalLimit();
     const start = this.#window;
     const isFull = limit !== undefined && isShortOfMemory(limit.availableMb, limit.limitMb);
     if (isFull && start !== undefined && atMs - start.atMs < THRASHING_WINDOW_MS) return undefined;
-    this.#window = isFull ? { atMs, hits: limit.hits } : undefined;
-    return isFull && start !== undefined && limit.hits > start.hits ? limit : undefined;
+    this.#window = isFull ? { ...limit, atMs } : undefined;
+    return isFull && start !== undefined && limit.hits > start.hits && limit.refaults > start.refaults
+      ? limit
+      : undefined;
   }
 
   /** Reads each container's stalls, because busy tasks on other cores dilute the figure of the common cgroup. */
   #evictIfThrashing({ cgroup, limitMb }: TotalLimitReading): void {
     const { gauges } = this.options;
     const limited = this.#measured.filter((one) => one.cgroup.startsWith(`${cgroup}/`));
-    if (limited.some((one) => gauges.readMemoryStallPercent(one.cgroup) >= THRASHING_STALL_PERCENT))
+    if (limited.some((one) => gauges.readStallPercent(one.cgroup) >= THRASHING_STALL_PERCENT))
       this.#evictOne(limited, `the agent's tasks stalled at their combined memory limit of ${Math.floor(limitMb)} MB`);
   }
 
