@@ -50,8 +50,9 @@ export function addTotalLimitCases(runner) {
       containerizer: containers.containerizer,
     });
     const timer = setInterval(() => guard.check(), 1000);
-    const { cause } = guard.explain(await containers.endOf(victim).finally(() => clearInterval(timer)));
-    check(cause?.includes(reason) && cause.endsWith(`had reserved ${RESERVED_MB} MB`), `cause: ${cause}`);
+    const termination = guard.explain(await containers.endOf(victim).finally(() => clearInterval(timer)));
+    const { cause } = termination;
+    check(cause?.includes(reason) && cause.endsWith(`had reserved ${RESERVED_MB} MB`), JSON.stringify(termination));
     checkEqual(counter(ROOT, 'memory.events', 'oom_kill'), 0, 'kills by the kernel');
     return cause;
   }

@@ -214,7 +214,9 @@ class BridgeNetwork implements Network {
 
 /** Waits for all promises before throwing the first error, so that cleanup cannot race with setup. */
 async function allOf(operations: readonly (Promise<unknown> | undefined)[]): Promise<void> {
-  const failed = (await Promise.allSettled(operations)).find((result) => result.status === 'rejected');
+  const failed = (await Promise.allSettled(operations.filter((one) => one !== undefined))).find(
+    (result) => result.status === 'rejected',
+  );
   if (failed !== undefined) throw failed.reason;
 }
 
