@@ -9,6 +9,7 @@ import { GuestContainers } from './guest-containers.mjs';
 
 const NAME = 'mesos-total-limit';
 const ROOT = `/sys/fs/cgroup/${NAME}`;
+const BALLAST = '/tmp/ballast';
 const RESERVED_MB = 64;
 const BURSTABLE = { mem: RESERVED_MB, limits: { mem: Number.POSITIVE_INFINITY } };
 /** Takes so much of the limit that its working set on a slow disk no longer fits into the page cache. */
@@ -73,11 +74,12 @@ export function addTotalLimitCases(runner) {
     await containers.ready();
     sh('modprobe zram; echo 2G >/sys/block/zram0/disksize; busybox mkswap /dev/zram0; busybox swapon /dev/zram0');
     try {
-      // Huge pages cannot be swapped, so the host is left with 350 MB.
-      writeFileSync('/proc/sys/vm/nr_hugepages', String(Math.floor((freemem() / MIB - 350) / 2)));
+      // Files in ramfs cannot be swapped, so the host is left with 350 MB.
+      const count = Math.floor(freemem() / MIB - 350);
+      sh(`mkdir ${BALLAST}; mount -t ramfs none ${BALLAST}; dd if=/dev/zero of=${BALLAST}/file bs=1M count=${count}`);
       return await checkEvicted(await containers.launch(LEAK, BURSTABLE), [], 'the host ran out of memory');
     } finally {
-      sh('echo 0 >/proc/sys/vm/nr_hugepages; busybox swapoff /dev/zram0');
+      sh(`umount ${BALLAST}; busybox swapoff /dev/zram0`);
     }
   });
 
