@@ -1,9 +1,9 @@
-/** Options of `createLinuxContainerizer`. */
+/** The options and the result of `createLinuxContainerizer`. */
 
 import type { Clock } from '../../base/clock.js';
 import type { Logger } from '../../base/system/logger.js';
 import type { CsiPluginConfig } from '../../csi/plugin-config.js';
-import type { ContainerizerEvents } from '../containerizer.js';
+import type { Containerizer, ContainerizerEvents } from '../containerizer.js';
 import type { IsolatorContext } from '../isolators/definition.js';
 import type { IsolatorFlagValues } from '../isolators/definitions.js';
 import type { NetworkLookup } from '../network/network.js';
@@ -69,4 +69,13 @@ export interface LinuxContainerizerOptions
   readonly events: ContainerizerEvents;
   readonly clock: Clock;
   readonly logger: Logger;
+}
+
+export interface LinuxContainerizer extends Containerizer {
+  /** Names of the enabled isolators, as in --isolation. */
+  readonly isolation: readonly string[];
+  /** Pid of the launcher process, or undefined while it restarts. */
+  readonly launcherPid: number | undefined;
+  /** Whether tasks may reach their persistent volumes through symlinks, which needs `volumes/roles` to be open. */
+  usesVolumeLinks(): boolean;
 }

@@ -44,25 +44,24 @@ import { launchError } from '../launcher/failure.js';
 import { encodeLaunchPlan, type LaunchPlan } from '../launcher/launch-plan.js';
 import type { Launcher, LaunchHandle } from '../launcher/launcher.js';
 import type { StartedProcesses } from '../launcher/protocol.js';
-import { SystemContainer } from '../lxc/system-container.js';
+import { containerClassOf } from '../lxc/system-container.js';
 import { type LimitContext, limitStatistics, nestedLimitStatistics } from '../monitoring/limit-statistics.js';
 import { hasOwnNetwork } from '../network/port-connection.js';
 import { isSameProcess } from '../process/process-tree.js';
 import type { RecordStore } from '../state/record-store.js';
-import type { ContainerStatusRecord } from '../state/records.js';
 import type { ContainerStreams } from '../streams/container-streams.js';
 import { SupervisorStreams } from '../streams/supervisor-streams.js';
 import { findUnsupported, hasOwnLimits } from '../validation/support.js';
 import { confineInNewCgroup } from './confinement.js';
-import { Container } from './container.js';
+import type { Container } from './container.js';
 import { cancelled, launcherLost, notRunning } from './container-errors.js';
 import { type HostRuntime, openHostRuntime } from './host-runtime.js';
 import { LaunchPreparation } from './launch-preparation.js';
-import type { LinuxContainerizerOptions } from './linux-containerizer-options.js';
+import type { LinuxContainerizer, LinuxContainerizerOptions } from './linux-containerizer-options.js';
 import { TaskGroupContainers, type TaskGroupParentContainer } from './outer-containers.js';
 import { destroyOrphans, killOrphanedInit, recoverTermination } from './recovery.js';
 import { resizeContainers } from './resize.js';
-import { killedTermination, statusRecordToTermination } from './termination.js';
+import { hasSucceeded, killedTermination, statusRecordToTermination } from './termination.js';
 
 /** A launch fails after the launcher has died this many times during it. */
 const MAX_LOST_LAUNCHES = 3;
@@ -81,15 +80,6 @@ interface Launching {
   /** Aborted when the container is destroyed during its launch. */
   readonly cancel: AbortController;
   container?: Container | undefined;
-}
-
-export interface LinuxContainerizer extends Containerizer {
-  /** Names of the enabled isolators, as in --isolation. */
-  readonly isolation: readonly string[];
-  /** Pid of the launcher process, or undefined while it restarts. */
-  readonly launcherPid: number | undefined;
-  /** Whether tasks may reach their persistent volumes through symlinks, which needs `volumes/roles` to be open. */
-  usesVolumeLinks(): boolean;
 }
 
 /**
@@ -413,7 +403,7 @@ class RunningContainerizer implements LinuxContainerizer {
     const checkpoint = { containerId, ...processes, bootId, cgroup, runtimeDir, sandboxDir, containerizer };
     const process = { containerId, pid: processes.initPid, cgroup, checkpoint };
     const ownCgroup = cgroup === undefined ? undefined : new Cgroup(cgroup);
-    const Kind = kindOf(checkpoint);
+    const Kind = containerClassOf(checkpoint);
     const ownNetwork = plan.network !== undefined || (plan.cloneFlags & CLONE_NEWNET) !== 0;
     return new Kind(process, ownCgroup, spec, spec.within, ownNetwork, !hasOwnLimits(spec));
   }
@@ -552,7 +542,7 @@ class RunningContainerizer implements LinuxContainerizer {
       (hasSucceeded(this.#records.findStatus(containerId)) && this.machine.ownNetworks?.hasUnacknowledged(containerId));
     if (isThisBoot && initPid !== undefined && (await isLive())) {
       const process = { containerId, pid: initPid, cgroup: checkpoint.cgroup, checkpoint };
-      const Kind = kindOf(checkpoint);
+      const Kind = containerClassOf(checkpoint);
       const sharesLimits = !hasOwnLimits({ containerInfo, within });
       const ownNetwork = hasOwnNetwork(checkpoint.runtimeDir);
       const container = new Kind(process, cgroup, resources, within, ownNetwork, sharesLimits);
@@ -604,12 +594,4 @@ class RunningContainerizer implements LinuxContainerizer {
   #warn({ containerId }: Pick<Container, 'containerId'>, message: string, error: unknown, fields: object = {}): void {
     this.options.logger.warn({ containerId, ...fields, reason: getErrorMessage(error) }, message);
   }
-}
-
-function hasSucceeded(record: ContainerStatusRecord | undefined): boolean {
-  return record?.launched === true && record.waitStatus === 0;
-}
-
-function kindOf({ containerizer }: ContainerCheckpoint): typeof Container {
-  return containerizer === 'lxc' ? SystemContainer : Container;
 }

@@ -63,3 +63,7 @@ export function killedTermination(
 export function unknownTermination(containerId: string): ContainerTermination {
   return { containerId };
 }
+
+export function hasSucceeded(record: ContainerStatusRecord | undefined): boolean {
+  return record?.launched === true && record.waitStatus === 0;
+}

@@ -4,6 +4,7 @@
  */
 import { readFile } from 'node:fs/promises';
 import { SIGKILL, SIGTERM } from '../../base/signals.js';
+import type { ContainerCheckpoint } from '../containerizer.js';
 import { Container, type InitProcessId } from '../linux/container.js';
 import { findDescendants, findNamespacePids } from '../process/process-tree.js';
 import { sendSignal, sendSignalToAll } from '../process/send-signal.js';
@@ -18,7 +19,7 @@ interface InnerInit extends InitProcessId {
   readonly isSystem: boolean;
 }
 
-export class SystemContainer extends Container {
+class SystemContainer extends Container {
   override async findInnerInit(): Promise<InitProcessId | undefined> {
     return this.#findInner();
   }
@@ -59,4 +60,8 @@ async function shutdownSignal(pid: number): Promise<number> {
   const blocked = /^SigBlk:\s+([0-9a-f]+)$/m.exec(await readFile(`/proc/${pid}/status`, 'utf8').catch(() => ''))?.[1];
   const isBlocked = ((BigInt(`0x${blocked ?? '0'}`) >> BigInt(HALT - 1)) & 1n) === 1n;
   return isBlocked ? HALT : SIGPWR;
+}
+
+export function containerClassOf({ containerizer }: ContainerCheckpoint): typeof Container {
+  return containerizer === 'lxc' ? SystemContainer : Container;
 }

@@ -11,8 +11,11 @@ import type {
   ContainerSpec,
   ContainerTermination,
 } from '../../../src/runtime/containerizer.js';
-import { createLinuxContainerizer, type LinuxContainerizer } from '../../../src/runtime/linux/linux-containerizer.js';
-import type { LinuxContainerizerOptions } from '../../../src/runtime/linux/linux-containerizer-options.js';
+import { createLinuxContainerizer } from '../../../src/runtime/linux/linux-containerizer.js';
+import type {
+  LinuxContainerizer,
+  LinuxContainerizerOptions,
+} from '../../../src/runtime/linux/linux-containerizer-options.js';
 
 export const NAMESPACES = ['namespaces/pid', 'namespaces/mnt', 'namespaces/ipc', 'namespaces/uts'] as const;
 export const ACCOUNTING = ['posix/cpu', 'posix/mem'] as const;
