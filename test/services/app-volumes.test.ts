@@ -121,9 +121,12 @@ test('a volume is created on a working agent, outlives tasks and the scheduler, 
     async () => (await report()).reservations?.some(({ resize }) => resize?.missing),
     API_POLL,
   );
-  expect((await mesoctl(['why', 'app', 'db'], env)).stdout.replaceAll(/\s+/g, ' ')).toMatch(
-    /must grow by 32M mem, 10M disk on [\d.]+, .*\. Quota withholds the resources: .* leaves 8M of the 32M mem needed/,
-  );
+  // Outstanding offers count against the quota, so the amounts vary from moment to moment.
+  await expect
+    .poll(async () => (await mesoctl(['why', 'app', 'db'], env)).stdout.replaceAll(/\s+/g, ' '), { interval: 1000 })
+    .toMatch(
+      /must grow by 32M mem, 10M disk on [\d.]+, .*\. Quota withholds the resources: .* leaves 8M of the 32M mem needed/,
+    );
   expect((await report()).instances).toMatchObject([{ incarnation: 3 }]);
   await limitMemory(1000);
   await written(4);
