@@ -231,7 +231,8 @@ function remediesOf(app: AppFacts): readonly string[] {
   const lacksImage = app.instances.some(({ failures }) => failures?.code === 'image-unavailable');
   if (isFirstVersion && projectUndo === undefined) {
     const force = isLocked ? ' --force' : '';
-    if (app.spec.pod !== undefined) return [WHY, `mesoctl app deploy FILE${force}`];
+    if (app.spec.pod !== undefined)
+      return [WHY, isLocked ? 'mesoctl app deploy FILE --force' : 'mesoctl app deploy FILE'];
     return [WHY, `app set${force} ${lacksImage ? '--image IMAGE' : '-- COMMAND'}`];
   }
   return [WHY, isLocked && rollout !== undefined && isUpdate(rollout) ? 'app abort' : 'app rollback'];
