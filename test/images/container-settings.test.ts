@@ -89,6 +89,8 @@ describe.concurrent.each(['containerizer', 'user-namespace'] as const)('with the
         'nameserver 127.0.0.9',
         'search shop.test',
         'options ndots:2',
+        // httpd runs in the background, and the command warns of it on its own stderr.
+        expect.stringMatching(/^mesoctl: killed 1 background process /),
       ]);
     } finally {
       server.close();
