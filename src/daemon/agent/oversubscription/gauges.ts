@@ -98,8 +98,9 @@ export class ResourceUsageReader {
     const read = (name: string) => readOrEmptySync(join(cgroup, name));
     const limitMb = parseMemoryBytes(read('memory.max') || 'max') / BYTES_PER_MB;
     if (!Number.isFinite(limitMb)) return undefined;
-    const usedMb = unreclaimableMemoryBytes(Number(read('memory.current')), read('memory.stat')) / BYTES_PER_MB;
-    return { cgroup, limitMb, headroomMb: limitMb - usedMb };
+    const stat = read('memory.stat');
+    const usedMb = unreclaimableMemoryBytes(Number(read('memory.current')), stat) / BYTES_PER_MB;
+    return { cgroup, limitMb, headroomMb: limitMb - usedMb, stat };
   }
 
   /** Returns undefined if the tasks have no combined limit. The limit covers no swap space, not even in zram. */
@@ -109,7 +110,7 @@ export class ResourceUsageReader {
     const { cgroup, headroomMb, limitMb } = found;
     const swapMb = meminfoMb(readOrEmptySync(join(this.paths.proc, 'meminfo')), 'SwapFree');
     const hits = parseFlatKeyed(readOrEmptySync(join(cgroup, 'memory.events.local'))).get('max') ?? 0;
-    const stat = parseFlatKeyed(readOrEmptySync(join(cgroup, 'memory.stat')));
+    const stat = parseFlatKeyed(found.stat);
     const refaults = (stat.get('workingset_refault_file') ?? 0) + (stat.get('workingset_refault_anon') ?? 0);
     return { cgroup, limitMb, availableMb: headroomMb + swapMb, hits, refaults };
   }
