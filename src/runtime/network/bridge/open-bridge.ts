@@ -55,7 +55,8 @@ export async function createOrRepairBridge(
     runIpJson<Route>(['-4', 'route', 'show', 'table', 'all']),
   ]);
   const { address, found } = await identifyBridge(stateDir, links);
-  if (found === undefined && options.isCleanup) throw new MesoError('LAUNCH_FAILED', 'the agent is only cleaning up');
+  if (found === undefined && options.isCleanup)
+    throw new MesoError('LAUNCH_FAILED', 'cannot create the bridge: the agent was started with --recover cleanup');
   const name = found ?? (await addBridge(address, links));
   const number = Number(BRIDGE_NAME.exec(name)?.[1]);
   const subnet = await findSubnet({ subnet: options.subnet, stateDir, bridge: { name, number }, routes });
