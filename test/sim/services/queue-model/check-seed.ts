@@ -1,5 +1,6 @@
 /** Plays a seed, and shrinks its scenario if it fails. */
 import { cpuTimeMs } from '../../../harness/random-budget.js';
+import { recordDigest } from '../digests.js';
 import type { Product } from './lab.js';
 import { type Scenario, scenarioOf } from './scenario.js';
 import { type Invariant, Session } from './session.js';
@@ -19,11 +20,12 @@ export function play(scenario: Scenario, product?: Product): Promise<Failure | u
   );
 }
 
-/** Returns how much was checked. Rejects with the seed and the smallest scenario found that breaks the same invariant. */
+/** Returns how much was checked, and records the digest. Rejects with the seed and the smallest scenario found that breaks the same invariant. */
 export async function checkSeed(seed: number, shrinkMs = SHRINK_CPU_MS): Promise<Session['counts']> {
   let scenario = scenarioOf(seed);
   const session = new Session(scenario);
   let error = await session.run().catch((thrown: Failure) => thrown);
+  recordDigest('queue', seed, session.lab.digest);
   if (!error) return session.counts;
   const [kind, endMs] = [kindOf(error), cpuTimeMs() + shrinkMs];
   scenario = { ...scenario, steps: scenario.steps.filter(({ at }) => at <= session.lab.now) };

@@ -1,4 +1,5 @@
 /** The real scheduler, master core and allocator, with agents that run the commands of a scenario in virtual time. */
+import { crc32 } from 'node:zlib';
 import { assertPresent } from '../../../../src/base/assert.js';
 import { seededRandom } from '../../../../src/base/random.js';
 import { Timers } from '../../../../src/base/timers.js';
@@ -82,6 +83,8 @@ export class Lab {
   readonly harness: Harness;
   /** Lets a test inject a fault around an ACCEPT, or lose it by not calling `send`. */
   onAccept = (_accept: AcceptEffect, send: () => void): void => send();
+  /** A checksum of the time, agent and name of every launch. A refactoring must not change it. */
+  digest = 0;
   readonly #link: MasterLink;
   readonly #timers = new Timers<() => void>();
   readonly #jobs = new Map<string, Job>();
@@ -351,7 +354,10 @@ export class Lab {
   protected obey(machine: Machine, { kill_task, ping, run_tasks }: MasterToAgentMessage): void {
     if (ping !== undefined && machine.outage !== 'crash') machine.agent.pong();
     if (ping?.connected === false) machine.agent.reregister();
-    for (const info of run_tasks?.tasks ?? []) this.launch(machine, info);
+    for (const info of run_tasks?.tasks ?? []) {
+      this.digest = crc32(`${this.harness.nowMs} ${machine.agent.info.hostname} ${info.name}\n`, this.digest);
+      this.launch(machine, info);
+    }
     const task = this.tasks.get(kill_task?.task_id.value ?? '');
     if (task === undefined) return;
     if (kill_task?.preemption === undefined) this.#kill(task, 'killed', undefined);

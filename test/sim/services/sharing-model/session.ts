@@ -16,6 +16,8 @@ export interface Outcome {
   readonly message?: string;
   /** How often each invariant was checked. */
   readonly checks: Partial<Record<Invariant, number>>;
+  /** See `Lab.digest`. Undefined after a failure. */
+  readonly digest?: number;
 }
 
 const SECONDS = {
@@ -37,8 +39,9 @@ export function play(scenario: Scenario): Outcome {
     const updates = steps.filter((step) => step.do === 'update');
     const alone = { ...scenario, array: undefined, blockedGang: undefined, toil: undefined, steps: updates };
     const usual = updates.length === 0 ? undefined : new Session(alone, {}).run();
-    new Session(scenario, checks, usual).run();
-    return { checks };
+    const session = new Session(scenario, checks, usual);
+    session.run();
+    return { checks, digest: session.digest };
   } catch (error) {
     const { invariant = 'error', message, stack } = error as Error & { readonly invariant?: Invariant };
     return { checks, failure: invariant, message: invariant === 'error' ? (stack ?? message) : message };
@@ -64,6 +67,10 @@ class Session {
   ) {
     this.#lab = new SharedLab(scenario);
     this.#services = [];
+  }
+
+  get digest(): number {
+    return this.#lab.digest;
   }
 
   run(): ReadonlyMap<Step, number> {

@@ -9,6 +9,7 @@ import { isLong, soakDurationMs } from '../../../harness/long.js';
 import type { SourceChange } from '../../../harness/planted.js';
 import { testSeed } from '../../../harness/seed.js';
 import { bundleModel } from '../bundle-model.js';
+import { recordDigest } from '../digests.js';
 import { SHARING_BUGS } from './planted-bugs.js';
 import { type Scenario, scenarioOf } from './scenario.js';
 import type { Outcome } from './session.js';
@@ -35,7 +36,8 @@ it('keeps the rules for many seeds', { timeout: SOAK_MS + SEEDS * 3000 + 300_000
     (isLong && SEEDS === 0 ? performance.now() < endMs : count < (SEEDS || SHORT_FORM_SEEDS))
   ) {
     const scenario = scenarioOf(first + count++);
-    const { checks, failure, message } = play(scenario);
+    const { checks, digest, failure, message } = play(scenario);
+    recordDigest('sharing', scenario.seed, digest);
     if (failure) failures.push(`Seed ${scenario.seed} breaks "${failure}": ${message}\n${JSON.stringify(scenario)}`);
     for (const [name, times] of Object.entries(checks)) totals[name] = (totals[name] ?? 0) + times;
     // Yield, because a scenario does no I/O and the test worker has to respond to its runner.
