@@ -8,15 +8,12 @@ import type { Ledger } from '../allocator/ledger.js';
 import { CategorizedQuantitiesBuffer, Quantities } from '../allocator/quantities.js';
 import { Resources } from '../resources/resources.js';
 import { isStrictSubroleOf } from '../resources/roles.js';
-import type { Tenants } from '../sharing/tenant.js';
+import { EPSILON } from '../sharing/tenant.js';
 import type { Claim, ClaimPlacement, ClaimRank } from './claim.js';
 import type { ClaimBlocker } from './types.js';
 
 /** Returns an amount in thousandths for a name index. */
 type AmountOf = (index: number) => number;
-
-/** The tolerance for rounding errors when shares are compared. */
-const EPSILON = 1e-9;
 
 export function rankClaim(ledger: Ledger, claim: Claim): ClaimRank {
   const { client, request, remaining } = claim;
@@ -62,11 +59,9 @@ export function findAdmissionBlocker(
  * Whether a claim above the fair share is served as its tenant's one extra task. An update needs that, and so does a
  * gang in a role whose share only services or other frameworks use.
  */
-export function mayExceedShare(tenants: Tenants, { request }: Claim, nowMs: number): boolean {
-  const tenant = tenants.of(request.frameworkId, request.role);
-  return (
-    (request.isLongRunning === true || (request.together && tenant.batchTasks === 0)) && tenant.mayTakeExtra(nowMs)
-  );
+export function mayExceedShare({ request, tenant }: Claim, nowMs: number): boolean {
+  const isFirstGang = request.together && tenant.batchTasks === 0;
+  return (request.isLongRunning === true || isFirstGang) && tenant.mayTakeExtra(nowMs);
 }
 
 export function listLimitedResources(ledger: Ledger, { client, remaining, request }: Claim): readonly string[] {

@@ -4,17 +4,11 @@
  */
 import { Heap } from '../../base/heap.js';
 import type { AgentState } from '../allocator/allocator-state.js';
+import { wins } from '../precedence.js';
 import { Resources } from '../resources/resources.js';
-import { type Claim, type ClaimPlacement, HOLD_TIMEOUT, type Hold } from './claim.js';
+import { BACKFILLED_STALLED_AFTER_MS, HOLD_TIMEOUT, STALLED_AFTER_MS } from '../timing.js';
+import type { Claim, ClaimPlacement, Hold } from './claim.js';
 import type { ClaimBlocker } from './types.js';
-
-/** A chosen agent whose shortfall has not decreased for this long is replaced, if another agent is eligible. */
-const STALLED_AFTER_MS = 3_600_000;
-/**
- * The same for a claim with backfill, whose framework counts on the deadlines of the chosen agents. Each replacement
- * could postpone the expected start, which would admit more backfill, which would stall the next agent.
- */
-const BACKFILLED_STALLED_AFTER_MS = 24 * STALLED_AFTER_MS;
 
 /**
  * A search estimates the waiting time of at most this many positions on busy agents. Further busy positions get an
@@ -99,7 +93,7 @@ export class AgentSearch {
     this.#fitEmpty += fitEmpty;
     this.#fitEventually += capacity;
     const isTaken = hold !== undefined && hold.claim !== claim;
-    if (isTaken && !claim.mayDisplace(hold.claim)) return;
+    if (!wins(claim, hold)) return;
     for (let nth = 1; nth <= capacity; nth++) {
       const rated = this.#withWait(this.#position(agent, hold, unused, nth), nth);
       if (isTaken && rated.preference === PREFERENCE.overdue) return;

@@ -1,13 +1,10 @@
 /** Rule 3: a claim keeps resources idle only while it waits for tasks that will end (DESIGN.md, "Awaited tasks"). */
 import type { Ledger } from '../allocator/ledger.js';
 import { Resources } from '../resources/resources.js';
-import { type Claim, HOLD_TIMEOUT, type Hold } from './claim.js';
+import { longestTaskMs } from '../sharing/tenant.js';
+import { HOLD_TIMEOUT } from '../timing.js';
+import type { Claim, Hold } from './claim.js';
 import type { RunningUse } from './types.js';
-
-/** Returns the age up to which a task of the framework is expected to finish. It is 0 until one has finished. */
-export function longestTaskMs({ frameworks }: Ledger, frameworkId: string): number {
-  return 2 * (frameworks.get(frameworkId)?.longestFinishedMs ?? 0);
-}
 
 /** Pauses the holds that wait for tasks which are not expected to end, and resumes them once those exit. */
 export function updatePauses(ledger: Ledger, claim: Claim, nowMs: number): void {
@@ -16,7 +13,8 @@ export function updatePauses(ledger: Ledger, claim: Claim, nowMs: number): void 
   if (holds.size === 0) return;
   claim.holdingSinceMs ??= nowMs;
   claim.firstHeldAtMs ??= nowMs;
-  const [waitedMs, claimAgeMs] = [nowMs - claim.holdingSinceMs, nowMs - claim.firstHeldAtMs];
+  const waitedMs = nowMs - claim.holdingSinceMs;
+  const claimAgeMs = nowMs - claim.firstHeldAtMs;
   const isInTime = waitedMs < claim.timeoutMs;
   // Reading the tasks is expensive, so a claim that is in time does it once for each review.
   const isKnown = ledger.frameworks.size === 1 || claim.awaitedAtRevision === claim.revision;

@@ -4,13 +4,16 @@
  *
  * Invariants: an agent has at most one hold, and no slice of a run starts before the changed holds have been filled.
  */
+
 import { assert } from '../../base/assert.js';
 import type { AgentState, FrameworkRoleClient, RoleNode } from '../allocator/allocator-state.js';
 import type { Ledger } from '../allocator/ledger.js';
 import type { MinAllocatable } from '../allocator/min-allocatable.js';
 import { compileConstraintGroups } from '../allocator/offer-constraints.js';
+import { compareClaims, wins } from '../precedence.js';
 import { Resources } from '../resources/resources.js';
 import type { Tenants } from '../sharing/tenant.js';
+import { RECLAIM_AFTER_MS, UNWANTED_AFTER_MS } from '../timing.js';
 import {
   countFairPieces,
   findAdmissionBlocker,
@@ -26,12 +29,9 @@ import {
 } from './admission.js';
 import { AgentSearch } from './agent-search.js';
 import { updatePauses } from './awaited-tasks.js';
-import { Claim, type ClaimPlacement, compareClaims, Hold, hasSamePieces } from './claim.js';
+import { Claim, type ClaimPlacement, Hold, hasSamePieces } from './claim.js';
 import { type ClaimDecisions, Holding } from './holding.js';
 import type { AllocatorClaims, ClaimBlocker, ClaimKey, ClaimRequest, ClaimStatus } from './types.js';
-
-/** A claim that is repeated unchanged this long after a launch asks for new pieces. An earlier repeat may be stale. */
-const RECLAIM_AFTER_MS = 5000;
 
 /** The token bucket that limits how many agents all searches together examine. */
 const SEARCH_RATE = { agentsPerMs: 50, burst: 100_000 };
@@ -39,8 +39,6 @@ const SEARCH_RATE = { agentsPerMs: 50, burst: 100_000 };
 /** The approximate costs of rating an agent and of serving a hold, in the agent-client pairs of a run's budget. */
 const AGENT_COST = 8;
 const HOLD_COST = 200;
-/** A gang above its fair share is served once the other roles have left its resources unused for this long. */
-const UNWANTED_AFTER_MS = 4_000;
 
 /** Work that can be sliced. It yields the cost of each step. */
 type Work = Generator<number, void>;
@@ -95,7 +93,10 @@ export class ClaimTable implements AllocatorClaims {
     const claim = this.#findOrCreate(request);
     const isReclaimed = claim.launched > 0 && nowMs - claim.launchedAtMs >= RECLAIM_AFTER_MS;
     if (isReclaimed || request.count !== claim.request.count) {
-      if (claim.launched > 0) [claim.sequence, claim.arrivedAtMs] = [this.#sequence++, nowMs];
+      if (claim.launched > 0) {
+        claim.sequence = this.#sequence++;
+        claim.arrivedAtMs = nowMs;
+      }
       if (request.together) this.#unpin(claim);
       claim.launched = 0;
       claim.revision++;
@@ -265,8 +266,7 @@ export class ClaimTable implements AllocatorClaims {
     claim.isBackfilled = hold.acceptedPieces === 0;
     if (claim.isBackfilled) return;
     const pieces = Math.min(hold.acceptedPieces, hold.pieces, claim.remaining);
-    const { frameworkId, isLongRunning = false, role } = claim.request;
-    if (claim.isExtra) this.tenants.of(frameworkId, role).takeExtra(isLongRunning, this.#nowMs);
+    if (claim.isExtra) claim.tenant.takeExtra(claim.request.isLongRunning === true, this.#nowMs);
     claim.launched += pieces;
     claim.fairPieces -= pieces;
     if (claim.fairPieces <= 0) claim.blocker = 'FAIR_SHARE';
@@ -371,7 +371,7 @@ export class ClaimTable implements AllocatorClaims {
     else {
       const blocker = findAdmissionBlocker(this.ledger, claim, result, this.#claims.values());
       const isUnwanted = this.#nowMs - (claim.freeSinceMs ?? Infinity) >= UNWANTED_AFTER_MS;
-      claim.isExtra = blocker === 'FAIR_SHARE' && mayExceedShare(this.tenants, claim, this.#nowMs);
+      claim.isExtra = blocker === 'FAIR_SHARE' && mayExceedShare(claim, this.#nowMs);
       if (blocker === undefined || claim.isExtra || (blocker === 'FAIR_SHARE' && isUnwanted))
         this.#place(claim, result);
       else this.#block(claim, blocker);
@@ -523,6 +523,7 @@ export class ClaimTable implements AllocatorClaims {
     this.release(request);
     const claim = new Claim(
       this.ledger.getOrCreateClient(request.frameworkId, request.role),
+      this.tenants.of(request.frameworkId, request.role),
       request,
       this.#sequence++,
       this.#nowMs,
@@ -578,8 +579,7 @@ export class ClaimTable implements AllocatorClaims {
   }
 
   #mayUse(claim: Claim, agent: AgentState): boolean {
-    const holder = this.#holds.get(agent)?.claim ?? claim;
-    return this.#exists(agent) && claim.accepts(agent) && (holder === claim || claim.mayDisplace(holder));
+    return this.#exists(agent) && claim.accepts(agent) && wins(claim, this.#holds.get(agent));
   }
 
   #mayPlace(claim: Claim, placement: ClaimPlacement): boolean {

@@ -1,20 +1,14 @@
 /** The allocator's records of a claim and of its hold on each chosen agent. */
+
 import type { AgentState, FrameworkRoleClient } from '../allocator/allocator-state.js';
 import { findAgentClientMismatch, isQuotaResource } from '../allocator/eligibility.js';
 import type { AgentPredicate } from '../allocator/offer-constraints.js';
 import { Quantities } from '../allocator/quantities.js';
 import { Resources } from '../resources/resources.js';
+import type { Tenant } from '../sharing/tenant.js';
+import { HOLD_TIMEOUT } from '../timing.js';
 import { Piece } from './piece.js';
 import type { ClaimBlocker, ClaimRequest, ClaimStatus } from './types.js';
-
-/**
- * How long a claim holds resources while it waits for tasks with no known end. `firstMs` applies to the first attempt,
- * and `maxMs` caps later attempts.
- */
-export const HOLD_TIMEOUT = { firstMs: 600_000, maxMs: 86_400_000 };
-
-/** How long later claims of roles with a lower share may overtake a claim. A stream of them would otherwise starve it. */
-const OVERTAKE_MS = 600_000;
 
 /** The number of pieces on each chosen agent. */
 export type ClaimPlacement = ReadonlyMap<AgentState, number>;
@@ -65,6 +59,7 @@ export class Claim {
 
   constructor(
     readonly client: FrameworkRoleClient,
+    readonly tenant: Tenant,
     public request: ClaimRequest,
     /** The order of arrival. An older claim has a lower number. */
     public sequence: number,
@@ -138,24 +133,6 @@ export class Claim {
     return Math.min(max, this.piece.countIn(this.piece.measure(agent.total, used, freed)));
   }
 
-  /**
-   * Whether this claim may take the agents of `other`. Without that, a stream of small claims could starve a large
-   * one. Unless a guarantee decides, only the older claim may, so two claims do not displace each other in turn.
-   */
-  mayDisplace(other: Claim): boolean {
-    if (other.isPaused) return !this.isPaused;
-    return this.#precedes(other) && !other.hasHold((hold) => hold.pinned > 0 || hold.hasReadyOffer);
-  }
-
-  #precedes(other: Claim): boolean {
-    if (this.client !== other.client && this.rank.isGuaranteed !== other.rank.isGuaranteed)
-      return this.rank.isGuaranteed;
-    if (yieldsToService(this, other) || yieldsToService(other, this)) return this.request.isLongRunning === true;
-    if (this.position !== other.position) return this.position < other.position;
-    const isMuchOlder = other.arrivedAtMs - this.arrivedAtMs >= OVERTAKE_MS;
-    return this.sequence < other.sequence && (isMuchOlder || compareClaims(this, other) <= 0);
-  }
-
   status(): ClaimStatus {
     const { frameworkId, role } = this.request;
     const state = this.#state();
@@ -176,23 +153,6 @@ export class Claim {
     if (this.holds.size === 0) return this.blocker === undefined ? 'pending' : 'blocked';
     return this.isPlaced && !this.hasHold((hold) => hold.shortfall > 0 || hold.lacksQuota) ? 'ready' : 'holding';
   }
-}
-
-/**
- * Whether a batch claim must give way to `other`, a claim for long-running work. Within a role, the claimant's order
- * applies until the timeout has been extended.
- */
-function yieldsToService(claim: Claim, other: Claim): boolean {
-  const isOrdered = claim.client === other.client && !claim.isExtended;
-  return !isOrdered && claim.request.isLongRunning !== true && other.request.isLongRunning === true;
-}
-
-/** Orders guaranteed claims first, then by ascending position and share, then oldest first. */
-export function compareClaims(a: Claim, b: Claim): number {
-  let order = Number(b.rank.isGuaranteed) - Number(a.rank.isGuaranteed) || a.position - b.position;
-  const depth = Math.max(a.rank.shares.length, b.rank.shares.length);
-  for (let i = 0; i < depth && order === 0; i++) order = (a.rank.shares[i] ?? 0) - (b.rank.shares[i] ?? 0);
-  return order || a.sequence - b.sequence;
 }
 
 /** An outstanding offer that contains held resources. */

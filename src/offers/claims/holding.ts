@@ -3,6 +3,7 @@
  * the ledger, like an offer that has not been sent. They therefore count towards its share and quota, and an allocation
  * run cannot see them.
  */
+import { backoffMs } from '../../base/backoff.js';
 import type { OfferDecision } from '../allocator/allocator.js';
 import type { RoleNode } from '../allocator/allocator-state.js';
 import { canRunTask, findOfferBlocker } from '../allocator/eligibility.js';
@@ -12,15 +13,10 @@ import { addScalars, Quantities } from '../allocator/quantities.js';
 import { AllocationRunQuotaState } from '../allocator/quota-run.js';
 import { shrinkQuotaResources } from '../allocator/shrink.js';
 import { Resources } from '../resources/resources.js';
+import { OFFER_ANSWER_MS, READY_RETRY } from '../timing.js';
 import type { Claim, Hold } from './claim.js';
 import { isClaimable } from './piece.js';
 import type { ClaimRescind, ClaimStatus } from './types.js';
-
-/** The exponential backoff between ready offers that the claimant does not use. */
-const READY_RETRY = { firstMs: 1000, maxMs: 30_000 };
-
-/** How long a framework's own offers may delay a better one. It may be about to launch on them. */
-export const OWN_OFFER_GRACE_MS = 2000;
 
 export interface ClaimDecisions {
   readonly offers: OfferDecision[];
@@ -118,7 +114,7 @@ export class Holding {
     for (const hold of group) {
       const { piece } = hold.claim;
       hold.obstructedSinceMs = undefined;
-      hold.retryAtMs = nowMs + Math.min(READY_RETRY.maxMs, READY_RETRY.firstMs * 2 ** hold.readyOffers++);
+      hold.retryAtMs = nowMs + backoffMs(READY_RETRY.firstMs, READY_RETRY.maxMs, hold.readyOffers++);
       this.#offer(hold, this.#extras(hold), Math.min(hold.pieces, piece.countIn(piece.measure(hold.held))));
     }
   }
@@ -126,7 +122,7 @@ export class Holding {
   #rescindAfterGrace(hold: Hold, nowMs: number): void {
     if (hold.offer === undefined && !lacksOfferedResources(hold)) return;
     hold.obstructedSinceMs ??= nowMs;
-    if (nowMs - hold.obstructedSinceMs < OWN_OFFER_GRACE_MS) return;
+    if (nowMs - hold.obstructedSinceMs < OFFER_ANSWER_MS) return;
     hold.obstructedSinceMs = undefined;
     this.#decisions.rescinds.push({ agentId: hold.agent.id, except: undefined });
   }

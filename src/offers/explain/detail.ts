@@ -162,7 +162,10 @@ function claimedDetail(context: ExplainQueryContext, pair: AgentClientPair): Rea
   });
   const kept = (context.keeps.get(pair.agent) ?? [])
     .filter(({ client, secured }) => client !== pair.client && !secured.isEmpty)
-    .map(({ client, purpose, secured }) => ({ ...holderOf(client, secured), keptFor: purpose }));
+    .map(({ client, kind, secured }) => ({
+      ...holderOf(client, secured),
+      keptFor: kind === 'place' ? ('replacement' as const) : kind,
+    }));
   const claimed = hold && { ...holderOf(hold.claim.client, hold.secured), claimName: hold.claim.request.name };
   const request = resourceRequestForClient(context, pair.client);
   return {

@@ -2,21 +2,23 @@
  * Keeps free resources of an agent for one client, and offers them to it. Like those of a claim, they are charged to the
  * client, so neither claims nor allocation runs can see them. places.ts and turns.ts decide what is kept.
  */
-import type { AgentState, FrameworkRoleClient, RoleNode } from '../allocator/allocator-state.js';
+import type { AgentState, FrameworkRoleClient } from '../allocator/allocator-state.js';
 import { findAgentClientMismatch, findOfferBlocker, isResourceVisible } from '../allocator/eligibility.js';
 import type { Ledger } from '../allocator/ledger.js';
 import type { MinAllocatable } from '../allocator/min-allocatable.js';
 import { limitToOfferFraction } from '../allocator/offer-fraction.js';
 import { CONSTANT_RANDOM } from '../allocator/shrink.js';
-import type { Hold } from '../claims/claim.js';
 import type { ClaimTable } from '../claims/claim-table.js';
-import { type ClaimDecisions, countHeld, OWN_OFFER_GRACE_MS, withinQuota } from '../claims/holding.js';
+import { type ClaimDecisions, countHeld, withinQuota } from '../claims/holding.js';
+import { type KeepBid, wins } from '../precedence.js';
 import { Resources } from '../resources/resources.js';
+import { OFFER_ANSWER_MS } from '../timing.js';
+import type { Tenant } from './tenant.js';
 
 /** The most keeps that one pass offers. The rest follow in the next passes. */
 const MAX_OFFERS_PER_PASS = 1000;
 
-export class Keep {
+export class Keep implements KeepBid {
   /** The untagged resources to keep. */
   wanted = Resources.empty;
   /** The part that is charged to the client and is not on offer. */
@@ -29,9 +31,8 @@ export class Keep {
   constructor(
     readonly agent: AgentState,
     readonly client: FrameworkRoleClient,
-    readonly purpose: 'replacement' | 'turn',
-    /** Whether the hold on its agent goes first for now. */
-    readonly yieldsTo: (hold: Hold | undefined) => boolean = () => false,
+    readonly tenant: Tenant,
+    readonly kind: 'place' | 'turn',
   ) {}
 
   get secured(): Resources {
@@ -73,7 +74,7 @@ export class Keeps {
 
   add(keep: Keep): void {
     const others = this.byAgent.get(keep.agent) ?? [];
-    this.byAgent.set(keep.agent, keep.purpose === 'turn' ? [...others, keep] : [keep, ...others]);
+    this.byAgent.set(keep.agent, keep.kind === 'turn' ? [...others, keep] : [keep, ...others]);
     this.touch(keep.agent);
   }
 
@@ -163,15 +164,11 @@ export class Keeps {
     if (!keep.held.isEmpty) this.#toOffer.add(keep);
   }
 
-  #mayKeep({ agent, client, yieldsTo }: Keep): boolean {
-    if (!this.#isEnforced || !agent.active || !agent.whitelisted || agent.overcommitted) return false;
-    if (findAgentClientMismatch(agent, client) !== undefined) return false;
-    const hold = this.context.claims.holds.get(agent);
-    if (hold === undefined) return true;
-    const { claim } = hold;
-    if (hold.pinned > 0 || yieldsTo(hold) || (claim.rank.isGuaranteed && !hasGuarantee(client.role))) return false;
-    // The client's own claim may be for the replacement, unless it is for a run.
-    return claim.client !== client || hold.isPaused || (client.isBuiltInScheduler && !claim.request.isLongRunning);
+  #mayKeep(keep: Keep): boolean {
+    const { agent, client } = keep;
+    const isUsable = agent.active && agent.whitelisted && !agent.overcommitted;
+    if (!this.#isEnforced || !isUsable || findAgentClientMismatch(agent, client) !== undefined) return false;
+    return wins(keep, this.context.claims.holds.get(agent));
   }
 
   /**
@@ -205,7 +202,7 @@ export class Keeps {
     ledger.charge(agent, client, extras);
     ledger.countOffer(frameworkId, 1);
     countHeld(ledger, role, held, -1);
-    const rescindAtMs = nowMs + OWN_OFFER_GRACE_MS;
+    const rescindAtMs = nowMs + OFFER_ANSWER_MS;
     for (const one of own)
       if (!one.held.isEmpty) [one.held, one.offer] = [Resources.empty, { resources, held: one.held, rescindAtMs }];
     this.#decisions.offers.push({ frameworkId, agentId: agent.id, role: role.path, resources });
@@ -230,8 +227,4 @@ export class Keeps {
 
 export function intersect(a: Resources, b: Resources): Resources {
   return a.subtract(a.subtract(b));
-}
-
-function hasGuarantee(role: RoleNode | undefined): boolean {
-  return role !== undefined && ((role.quota?.guarantees.size ?? 0) > 0 || hasGuarantee(role.parent));
 }

@@ -1,5 +1,5 @@
 /** Rule 1: the *place* of a task that has failed or was killed is kept for its replacement. */
-import type { AgentState, FrameworkRoleClient } from '../allocator/allocator-state.js';
+import type { AgentState } from '../allocator/allocator-state.js';
 import type { Ledger } from '../allocator/ledger.js';
 import { addScalars } from '../allocator/quantities.js';
 import { isClaimable } from '../claims/piece.js';
@@ -27,14 +27,6 @@ class Vacancy extends Keep {
    */
   room = Resources.empty;
 
-  constructor(
-    agent: AgentState,
-    client: FrameworkRoleClient,
-    readonly tenant: Tenant,
-  ) {
-    super(agent, client, 'replacement');
-  }
-
   get sumOfPlaces(): Resources {
     return Resources.sum(Array.from(this.places, ({ resources }) => resources));
   }
@@ -58,7 +50,7 @@ export class Places {
     if (client === undefined) return;
     const resources = task.resources.unallocated().filter((entry) => isClaimable(client, entry));
     if (vacancy === undefined) {
-      vacancy = new Vacancy(agent, client, tenant);
+      vacancy = new Vacancy(agent, client, tenant, 'place');
       this.#vacancies.add(vacancy);
       this.keeps.add(vacancy);
     }
@@ -107,7 +99,9 @@ export class Places {
   }
 
   #find(agent: AgentState, tenant: Tenant): Vacancy | undefined {
-    return this.keeps.byAgent.get(agent)?.find((keep): keep is Vacancy => (keep as Vacancy).tenant === tenant);
+    return this.keeps.byAgent
+      .get(agent)
+      ?.find((keep): keep is Vacancy => keep instanceof Vacancy && keep.tenant === tenant);
   }
 
   #remove(place: Place, isUnused: boolean): void {

@@ -3,15 +3,12 @@ import type { AgentState, FrameworkRoleClient } from '../allocator/allocator-sta
 import { addScalars } from '../allocator/quantities.js';
 import type { ClaimDecisions } from '../claims/holding.js';
 import { Resources } from '../resources/resources.js';
+import { KEEP_MS, REVIEW_MS, URGENT_REVIEW_MS } from '../timing.js';
 import { type Keep, type KeepContext, Keeps } from './keeps.js';
 import { Places } from './places.js';
 import type { Tenants } from './tenant.js';
 import { Turns } from './turns.js';
-import { type AllocatorSharing, KEEP_MS, type SharedTask, type TaskOutcome } from './types.js';
-
-/** The minimum time between two reviews. It is below the caller's second, so that jitter skips none. */
-const REVIEW_MS = 900;
-const URGENT_REVIEW_MS = 50;
+import type { AllocatorSharing, SharedTask, TaskOutcome } from './types.js';
 
 export class Sharing implements AllocatorSharing {
   readonly keeps: Keeps;
@@ -62,7 +59,7 @@ export class Sharing implements AllocatorSharing {
   turnOn(agentId: string): Resources {
     const agent = this.context.ledger.agentOfId.get(agentId);
     const keeps = agent && this.keeps.byAgent.get(agent);
-    return keeps?.find(({ purpose }) => purpose === 'turn')?.secured ?? Resources.empty;
+    return keeps?.find(({ kind }) => kind === 'turn')?.secured ?? Resources.empty;
   }
 
   onTaskAdded(task: SharedTask, nowMs: number): void {
@@ -82,7 +79,8 @@ export class Sharing implements AllocatorSharing {
 
   onTaskEnded(task: SharedTask, { outcome, ranMs }: { outcome: TaskOutcome; ranMs: number }, nowMs: number): void {
     const { agentOfId, frameworks } = this.context.ledger;
-    const [agent, framework] = [agentOfId.get(task.agentId), frameworks.get(task.frameworkId)];
+    const agent = agentOfId.get(task.agentId);
+    const framework = frameworks.get(task.frameworkId);
     const role = task.resources.allocationRole;
     if (role === undefined || framework === undefined) return;
     const tenant = this.tenants.of(task.frameworkId, role);
@@ -123,7 +121,7 @@ export class Sharing implements AllocatorSharing {
 
   onAgentRemoved(agent: AgentState): void {
     for (const keep of this.keeps.byAgent.get(agent) ?? []) {
-      if (keep.purpose === 'replacement') this.#turns.wake(keep.client);
+      if (keep.kind === 'place') this.#turns.wake(keep.client);
       this.#drop(keep);
     }
   }

@@ -1,21 +1,20 @@
 /** What the tasks of a framework use in one role. Unlike the shares of DRF, this leaves out offers. */
+
 import type { Ledger } from '../allocator/ledger.js';
 import { Quantities } from '../allocator/quantities.js';
 import { STANDARD_RESOURCE_NAMES, STANDARD_SCALAR_COUNT } from '../resources/resource-kind.js';
 import type { Resources } from '../resources/resources.js';
+import { FORGIVEN_MS, RECENT_MS, REST_FACTOR } from '../timing.js';
 
-/** Resources are kept in vain, or used above the fair share, for at most one part in `REST_FACTOR + 1` of the time. */
-export const REST_FACTOR = 4;
-/**
- * An extra task that has not been given back after `max` counts as ordinary use. For a service, the time starts at `min`
- * and doubles with each one that is kept, so that a new service does not block the updates of the others for long.
- */
-const FORGIVEN_MS = { min: 60_000, max: 3_600_000 };
-/** The time constant of the moving average of a share. */
-const RECENT_MS = 600_000;
+/** The tolerance for rounding errors when shares are compared. */
 export const EPSILON = 1e-9;
 
 export const STANDARD_SCALARS = STANDARD_RESOURCE_NAMES.slice(0, STANDARD_SCALAR_COUNT);
+
+/** Returns the age up to which a task of the framework is expected to finish. It is 0 until one has finished. */
+export function longestTaskMs({ frameworks }: Ledger, frameworkId: string): number {
+  return 2 * (frameworks.get(frameworkId)?.longestFinishedMs ?? 0);
+}
 
 /** A task that was started above the fair share. */
 interface Extra {
@@ -54,6 +53,17 @@ export class Tenant {
   /** The sum of the share and its moving average. The average lets two tenants alternate on room for one task. */
   get load(): number {
     return this.share + this.#recent.share;
+  }
+
+  get longestTaskMs(): number {
+    return longestTaskMs(this.ledger, this.frameworkId);
+  }
+
+  /** Whether `resources` are no larger than the largest task, by dominant share. */
+  hasRoomFor(resources: Resources): boolean {
+    const { ledger } = this;
+    const share = ledger.dominantShare((index) => resources.scalarMilli(ledger.names.names[index] ?? ''));
+    return share <= ledger.dominantShare((index) => this.largest.get(index));
   }
 
   sampleShare(nowMs: number): void {

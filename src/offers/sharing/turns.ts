@@ -9,29 +9,17 @@ import {
   type RoleNode,
 } from '../allocator/allocator-state.js';
 import { findAgentClientMismatch } from '../allocator/eligibility.js';
-import { fitsAfter, longestTaskMs } from '../claims/awaited-tasks.js';
-import type { Claim, Hold } from '../claims/claim.js';
+import type { Claim } from '../claims/claim.js';
 import { Piece } from '../claims/piece.js';
-import type { RunningUse } from '../claims/types.js';
+import { decide, type KeepBid } from '../precedence.js';
 import { fromMilli } from '../resources/resource-value.js';
 import { Resources } from '../resources/resources.js';
+import { ANSWER_MS, DRAIN_DECAY, DRAIN_FACTOR, EXTRA_AFTER_MS, REST_FACTOR } from '../timing.js';
 import { intersect, Keep, type KeepContext, type Keeps } from './keeps.js';
-import { EPSILON, REST_FACTOR, STANDARD_SCALARS, type Tenant, type Tenants } from './tenant.js';
+import { EPSILON, STANDARD_SCALARS, type Tenant, type Tenants } from './tenant.js';
 
-/**
- * How long a complete turn lasts. A framework that holds the offer keeps the turn for `held` at a time, which outlasts a
- * default filter, and for `max` in all, because Aurora looks at its offers only once a minute.
- */
-const ANSWER_MS = { min: 3000, held: 7000, max: 65_000 };
-/** An agent's tasks are expected to finish within this multiple of the longest that has lately finished there. */
-const DRAIN_FACTOR = 1.25;
-const DRAIN_DECAY = 0.9;
-/** How long a claim whose resources are free has to launch, before turns take them again. */
-const LAUNCH_MS = 10_000;
 /** The most agents with finishing tasks, and the most claimed agents, that one review considers. */
 const MAX_CANDIDATES = 64;
-/** Batch work that waits only briefly is not delayed for frameworks above their share. */
-const EXTRA_AFTER_MS = 60_000;
 const PORTS = 8;
 
 class Turn extends Keep {
@@ -45,9 +33,8 @@ class Turn extends Keep {
     readonly sinceMs: number,
     /** When the tasks that the turn waits for should have finished. */
     readonly drainedAtMs: number,
-    yieldsTo: Keep['yieldsTo'],
   ) {
-    super(agent, taker.client, 'turn', yieldsTo);
+    super(agent, taker.client, taker.tenant, 'turn');
   }
 }
 
@@ -146,7 +133,10 @@ export class Turns {
   #advance(turn: Turn, nowMs: number): void {
     const { agent, client, taker } = turn;
     const { claims } = this.context;
-    if (turn.yieldsTo(claims.holds.get(agent))) {
+    const hold = claims.holds.get(agent);
+    const rule =
+      hold && decide({ client, tenant: turn.tenant, isExtra: turn.isExtra, kind: 'reviewed turn' }, hold).name;
+    if (rule === 'lower-stream') {
       this.drop(turn);
       return;
     }
@@ -157,7 +147,7 @@ export class Turns {
     if (turn.completeAtMs !== undefined && turn.offer !== undefined)
       turn.endsAtMs = Math.min(turn.completeAtMs + ANSWER_MS.max, nowMs + ANSWER_MS.held);
     this.keeps.touch(agent);
-    const isEligible = client.active && !claims.hasClaims(client) && !isFreeGang(claims.holds.get(agent)?.claim);
+    const isEligible = client.active && !claims.hasClaims(client) && rule !== 'free-gang';
     if (nowMs < turn.endsAtMs && isEligible && this.keeps.isEnforced) return;
     if (turn.offer !== undefined && this.keeps.isEnforced) {
       // The filter of a decline would not block a larger offer, which the framework would then hold again.
@@ -198,15 +188,13 @@ export class Turns {
     );
     const triedAt = (agent: AgentState) => triedAtMs.get(agent) ?? -1;
     agents.sort((a, b) => triedAt(a) - triedAt(b) || this.#cpusBesideOthers(b) - this.#cpusBesideOthers(a));
-    const starting = new Map<Claim, boolean>();
-    const yieldsTo = (hold: Hold | undefined) => !isExtra && this.#yields(taker, hold);
+    const bid = { client, tenant, isExtra, nowMs, kind: 'new turn', startingGangs: new Map<Claim, boolean>() } as const;
     for (const agent of agents) {
       const size = turns.size < taker.width ? this.#sizeOf(taker, isExtra ? 0 : fair) : Resources.empty;
       if (size.isEmpty) return;
-      const hold = this.context.claims.holds.get(agent);
-      if (yieldsTo(hold) || !this.#mayTake(taker, hold, starting, nowMs)) continue;
+      if (!this.#mayTake(taker, bid, agent, nowMs)) continue;
       candidates.delete(agent);
-      this.#start(new Turn(agent, taker, isExtra, nowMs, nowMs + this.#drainMsOf(agent, nowMs), yieldsTo), size);
+      this.#start(new Turn(agent, taker, isExtra, nowMs, nowMs + this.#drainMsOf(agent, nowMs)), size);
     }
   }
 
@@ -241,49 +229,14 @@ export class Turns {
     return cpus?.[1] === 0 ? Resources.empty : scalars(amounts);
   }
 
-  /**
-   * Rule 3: a claim that is about to start refuses turns, for as long as the taker's own tasks need to finish. Otherwise
-   * a stream of them would postpone it forever. `starting` caches the answer for gangs.
-   */
-  #mayTake(taker: Taker, hold: Hold | undefined, starting: Map<Claim, boolean>, nowMs: number): boolean {
-    if (hold === undefined || hold.isPaused) return true;
-    const { claim } = hold;
-    if (hold.pinned > 0 || claim.rank.isGuaranteed || isFreeGang(claim)) return false;
-    // Separate batch tasks give way if they cannot starve: they are no larger than the taker's, or already use more.
-    const isAhead = this.#claimant(claim).share > taker.tenant.share + EPSILON;
-    if (isStream(claim) && (isAhead || this.#isEqualRival(taker, claim))) return true;
-    const windowMs = longestTaskMs(this.context.ledger, taker.client.frameworkId);
-    const endsSoon = ({ ageMs, leftMs }: RunningUse) => Math.min(ageMs, Math.abs(leftMs)) < windowMs;
-    const group = claim.request.together ? claim.holds.values() : [hold];
-    const isStarting = starting.get(claim) ?? [...group].every((one) => fitsAfter(one, endsSoon, nowMs));
-    if (claim.request.together) starting.set(claim, isStarting);
-    if (!isStarting) return true;
-    taker.excludedSinceMs ??= nowMs;
-    if (nowMs - taker.excludedSinceMs < windowMs + LAUNCH_MS) return false;
-    taker.excludedSinceMs = undefined;
-    return true;
-  }
-
-  /** Whether the claim's pieces are no larger than the taker's tasks, so that what one releases suits the other. */
-  #isEqualRival({ tenant }: Taker, { request }: Claim): boolean {
-    const { ledger } = this.context;
-    const pieceShare = ledger.dominantShare((index) => request.piece.scalarMilli(ledger.names.names[index] ?? ''));
-    return pieceShare <= ledger.dominantShare((index) => tenant.largest.get(index));
-  }
-
-  /** Between two streams of tasks that are both below their fair shares, the one that has had less goes first. */
-  #yields(taker: Taker, hold: Hold | undefined): boolean {
-    if (hold === undefined || hold.isPaused || !isStream(hold.claim)) return false;
-    const hasFinished = longestTaskMs(this.context.ledger, taker.client.frameworkId) > 0;
-    return (
-      hasFinished &&
-      this.#isEqualRival(taker, hold.claim) &&
-      this.#claimant(hold.claim).load < taker.tenant.load - EPSILON
-    );
-  }
-
-  #claimant({ request }: Claim): Tenant {
-    return this.tenants.of(request.frameworkId, request.role);
+  /** Asks whether a new turn may take the agent, and records for how long claims have refused that. */
+  #mayTake(taker: Taker, bid: KeepBid, agent: AgentState, nowMs: number): boolean {
+    const hold = this.context.claims.holds.get(agent);
+    if (hold === undefined) return true;
+    const { name, winner } = decide({ ...bid, refusedMs: nowMs - (taker.excludedSinceMs ?? nowMs) }, hold);
+    if (name === 'about-to-start') taker.excludedSinceMs ??= nowMs;
+    if (name === 'refused-too-long') taker.excludedSinceMs = undefined;
+    return winner === 'challenger';
   }
 
   /** Returns how long the agent's tasks should take to finish, or 0 if none has finished for that long. */
@@ -298,17 +251,6 @@ export class Turns {
     const others = allocations.entries().filter(([slot]) => clients[slot]?.isBuiltInScheduler !== true);
     return others.reduce((cpus, [, charged]) => cpus - charged.scalarMilli('cpus'), total.scalarMilli('cpus'));
   }
-}
-
-/** Whether the claim is for batch tasks that start separately. */
-function isStream({ request }: Claim): boolean {
-  return !request.together && request.isLongRunning !== true;
-}
-
-/** Whether the claim is a gang that waits only for turns, and has not had its offers yet. */
-function isFreeGang(claim: Claim | undefined): boolean {
-  const waits = (hold: Hold) => hold.readyOffers > 0 || hold.lacksQuota || hold.taskShortfall > 0;
-  return claim?.request.together === true && !claim.hasHold(waits);
 }
 
 /** Yields the subtree's active clients with their fair shares, dividing `fair` by weight among active subroles. */

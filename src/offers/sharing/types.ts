@@ -1,12 +1,6 @@
 /** The allocator's interface for the rules that apply while batch work waits (DESIGN.md, "Sharing with batch work"). */
 import type { Resources } from '../resources/resources.js';
 
-/**
- * How long the place of a task is kept for its replacement. After a failure, that covers the longest default backoff of
- * Marathon and Aurora, and Aurora's retry interval. A framework that kills its own task has no reason to back off.
- */
-export const KEEP_MS = { failed: 360_000, killed: 30_000 } as const;
-
 export interface SharedTask {
   readonly frameworkId: string;
   readonly agentId: string;
@@ -19,7 +13,7 @@ export interface SharedTask {
 }
 
 /** `killed` is by the task's own framework. A task that is `removed` by preemption or with its agent has no place. */
-export type TaskOutcome = keyof typeof KEEP_MS | 'finished' | 'removed';
+export type TaskOutcome = 'failed' | 'killed' | 'finished' | 'removed';
 
 export interface AllocatorSharing {
   /** Whether the caller must start another run within a second. That run needs no agents. */

@@ -4,11 +4,10 @@ import * as fc from 'fast-check';
 import { describe, it } from 'vitest';
 import type { OfferDecision } from '../../../src/offers/allocator/allocator.js';
 import type { HierarchicalAllocator } from '../../../src/offers/allocator/hierarchical-allocator.js';
-import { OWN_OFFER_GRACE_MS } from '../../../src/offers/claims/holding.js';
 import type { ClaimKey, ClaimRequest } from '../../../src/offers/claims/types.js';
 import { Resources } from '../../../src/offers/resources/resources.js';
 import type { Keep } from '../../../src/offers/sharing/keeps.js';
-import { KEEP_MS } from '../../../src/offers/sharing/types.js';
+import { KEEP_MS, OFFER_ANSWER_MS } from '../../../src/offers/timing.js';
 import { ClaimCluster, isOf, sumOf } from './claim-cluster.js';
 import { agent, framework, NO_USE, res } from './fixtures.js';
 
@@ -135,8 +134,7 @@ class Model extends ClaimCluster {
     const isInGrace = ({ offer }: Keep) => offer !== undefined && offer.rescindAtMs > this.nowMs;
     const hasGained = ({ agent, client }: Keep) =>
       this.keeps.some((keep) => keep.agent === agent && keep.client === client && !keep.held.isEmpty);
-    for (let waits = 0; waits < 3 && this.keeps.filter(isInGrace).some(hasGained); waits++)
-      this.run(OWN_OFFER_GRACE_MS);
+    for (let waits = 0; waits < 3 && this.keeps.filter(isInGrace).some(hasGained); waits++) this.run(OFFER_ANSWER_MS);
     this.checkSums();
     if (this.limits.size > 0) return;
     const now = { monotonicMs: this.nowMs, unixMs: this.nowMs };

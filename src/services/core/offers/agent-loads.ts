@@ -5,7 +5,7 @@
 import { getOrInsert } from '../../../base/get-or-insert.js';
 import { toMilli } from '../../../offers/resources/resource-value.js';
 import { isStrictSubroleOf } from '../../../offers/resources/roles.js';
-import { KEEP_MS } from '../../../offers/sharing/types.js';
+import { KEEP_MS } from '../../../offers/timing.js';
 import { hasGpus } from '../../placement/backfill/planner.js';
 import { RoleLimits } from '../../placement/backfill/role-limits.js';
 import { covers, GPU_RESERVE, Timeline, type Use } from '../../placement/backfill/timeline.js';

@@ -2,7 +2,7 @@
 import { getOrInsert } from '../../../base/get-or-insert.js';
 import { groupBy } from '../../../base/group-by.js';
 import { shallowMerge } from '../../../base/merged.js';
-import { HOLD_TIMEOUT } from '../../../offers/claims/claim.js';
+import { HOLD_TIMEOUT } from '../../../offers/timing.js';
 import { SCALAR_NAMES } from '../capacity.js';
 import { isAgentLeaving } from '../open-offer.js';
 import type { ScalarMilliAmounts } from '../resource-profile.js';

@@ -4,7 +4,7 @@
  */
 import { expect, it } from 'vitest';
 import { seededRandom } from '../../../../src/base/random.js';
-import { KEEP_MS } from '../../../../src/offers/sharing/types.js';
+import { KEEP_MS } from '../../../../src/offers/timing.js';
 import type { Constraint } from '../../../../src/services/spec/common-spec.js';
 import { testSeed } from '../../../harness/seed.js';
 import { LargeCluster, type Machine } from './large-cluster.js';

@@ -2,19 +2,16 @@
  * Reclaims lent quota by preempting the tasks that borrow it. This serves frameworks that do not send CLAIM calls,
  * whose only sign of demand is that they have not suppressed offers.
  */
+
 import { sortCandidates } from '../../../../offers/claims/victims.js';
 import { Resources } from '../../../../offers/resources/resources.js';
+import { RECALL_AFTER_MS } from '../../../../offers/timing.js';
 import { ANONYMOUS_CALLER } from '../../../../security/caller.js';
 import { rescindOffer } from '../offers/outstanding-offers.js';
 import type { Context } from '../step/context.js';
 import { type TaskCandidate, toCandidates } from './candidates.js';
 import { preemptTask } from './preemption.js';
 
-/**
- * The delay before borrowing tasks are preempted. It gives the waiting framework time to find other resources and
- * suppress offers.
- */
-const RECALL_AFTER_MS = 5000;
 const CLAIMANT = 'the quota guarantee of another role';
 
 /** Schedules a recall if lent resources are needed back. Called in every step, and takes constant time. */

@@ -6,6 +6,7 @@
 import { assertPresent } from '../../../../base/assert.js';
 import type { OfferDecision } from '../../../../offers/allocator/allocator.js';
 import type { ClaimRescind } from '../../../../offers/claims/types.js';
+import { OFFER_ANSWER_MS, SHARING_RUN_MS } from '../../../../offers/timing.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
 import { offerReportToEvent } from '../../../../wire/offer-requests.js';
 import { sendToFramework } from '../events/framework.js';
@@ -17,10 +18,6 @@ import { watchHeldOffer } from './held-offers.js';
 import { sendInverseOffers } from './inverse-offers.js';
 import { makeOffer, rescindOffer } from './outstanding-offers.js';
 import { rescindWithFilter } from './reclaim.js';
-
-/** How long a framework has to answer a new offer before a claim may rescind it. */
-const OFFER_ANSWER_MS = 2000;
-const SHARING_RUN_MS = 1000;
 
 /**
  * Runs one allocation slice, or less under load. `busySteps` counts the consecutive steps with many events, up to this
