@@ -1,5 +1,7 @@
 /** Takes each allocation run through its phases, in slices: expired filters, claims, keeps, searches and the agents. */
+
 import type { ClaimTable } from '../claims/claim-table.js';
+import type { SetAsideLedger } from '../set-aside.js';
 import type { Sharing } from '../sharing/sharing.js';
 import { AllocationRun, candidateSlots, type RunContext } from './allocation-run.js';
 import type { AllocationResult } from './allocator.js';
@@ -26,6 +28,7 @@ export class AllocationRunner {
 
   constructor(
     private readonly context: RunContext,
+    private readonly setAside: SetAsideLedger,
     private readonly claims: ClaimTable,
     private readonly sharing: Sharing,
     private readonly requests: RequestTable,
@@ -41,20 +44,19 @@ export class AllocationRunner {
       return { offers: [], inverseOffers: [], more: true };
     if (this.sharing.fill(nowMs)) this.isQuotaStale = true;
     const isFirst = this.#run === undefined;
-    const pass = isFirst && !this.claims.isIdle ? this.claims.step(this.#runAgentIds, nowMs, limit) : undefined;
-    if (this.claims.fill()) this.isQuotaStale = true;
-    if (pass?.done === false) {
-      // The review of a claim examines every agent, and requests must not wait for that.
-      const offers = [...pass.offers, ...this.#search(limit).offers];
-      return { offers, rescinds: pass.rescinds, inverseOffers: [], more: true };
+    const isPassDone = !isFirst || this.claims.isIdle || this.claims.step(this.#runAgentIds, nowMs, limit);
+    if (this.claims.fill() || this.setAside.hasFreed) this.isQuotaStale = true;
+    if (isFirst && isPassDone) {
+      this.sharing.keeps.serve(nowMs);
+      this.#runAgentIds = this.setAside.takeRunAgents(this.#runAgentIds);
     }
-    if (!isFirst) return this.#runSlice(nowMs, limit);
-    const kept = this.sharing.serve(this.claims.takeRunAgents(this.#runAgentIds), nowMs);
-    this.#runAgentIds = kept.agentIds;
-    const result = this.#runSlice(nowMs, limit);
-    if (pass === undefined && kept.offers.length + kept.rescinds.length === 0) return result;
-    const offers = [...(pass?.offers ?? []), ...kept.offers, ...result.offers];
-    return { ...result, offers, rescinds: [...(pass?.rescinds ?? []), ...kept.rescinds] };
+    // The review of a claim examines every agent, and requests must not wait for that.
+    const result = isPassDone
+      ? this.#runSlice(nowMs, limit)
+      : { offers: this.#search(limit).offers, inverseOffers: [], more: true };
+    const { offers, rescinds } = this.setAside.takeDecisions();
+    if (offers.length + rescinds.length === 0) return result;
+    return { ...result, offers: [...offers, ...result.offers], rescinds };
   }
 
   #runSlice(nowMs: number, limit: number): AllocationResult {

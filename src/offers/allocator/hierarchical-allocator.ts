@@ -26,6 +26,7 @@ import {
 import { sameAttributes } from '../resources/attributes.js';
 import { toMilli } from '../resources/resource-value.js';
 import type { Resources } from '../resources/resources.js';
+import { SetAsideLedger } from '../set-aside.js';
 import { Sharing } from '../sharing/sharing.js';
 import { Tenants } from '../sharing/tenant.js';
 import { AllocationRunner } from './allocation-runner.js';
@@ -73,10 +74,13 @@ export class HierarchicalAllocator implements Allocator {
     const isRandom = options.roleSorter === 'random' || options.frameworkSorter === 'random';
     this.#minimum = toMinAllocatable(options.minAllocatable);
     this.#ledger = new Ledger({ ...options, random: sorterRandom, minimum: this.#minimum });
-    const [ledger, minimum, tenants] = [this.#ledger, this.#minimum, new Tenants(this.#ledger)];
-    this.claims = new ClaimTable(ledger, minimum, tenants, (agentId) => this.#inverseOffers.has(agentId));
+    const ledger = this.#ledger;
+    const minimum = this.#minimum;
+    const tenants = new Tenants(ledger);
+    const setAside = new SetAsideLedger(ledger);
+    this.claims = new ClaimTable(ledger, setAside, minimum, tenants, (agentId) => this.#inverseOffers.has(agentId));
     const { maxOfferFraction } = options;
-    this.sharing = new Sharing({ ledger, claims: this.claims, minimum, maxOfferFraction }, tenants);
+    this.sharing = new Sharing({ ledger, setAside, claims: this.claims, minimum, maxOfferFraction }, tenants);
     this.lending = this.#ledger.lending;
     const roleOrder =
       options.roleSorter === 'drf'
@@ -92,7 +96,14 @@ export class HierarchicalAllocator implements Allocator {
       maxOfferFraction,
     };
     this.requests = new RequestTable(context, (frameworkId) => this.#runner.dropHeld({ frameworkId }));
-    this.#runner = new AllocationRunner(context, this.claims, this.sharing, this.requests, this.#inverseOffers);
+    this.#runner = new AllocationRunner(
+      context,
+      setAside,
+      this.claims,
+      this.sharing,
+      this.requests,
+      this.#inverseOffers,
+    );
   }
 
   // Frameworks.

@@ -12,6 +12,7 @@ import type { MinAllocatable } from '../allocator/min-allocatable.js';
 import { compileConstraintGroups } from '../allocator/offer-constraints.js';
 import { compareClaims, wins } from '../precedence.js';
 import { Resources } from '../resources/resources.js';
+import type { SetAsideLedger } from '../set-aside.js';
 import type { Tenants } from '../sharing/tenant.js';
 import { RECLAIM_AFTER_MS, UNWANTED_AFTER_MS } from '../timing.js';
 import {
@@ -30,7 +31,7 @@ import {
 import { AgentSearch } from './agent-search.js';
 import { updatePauses } from './awaited-tasks.js';
 import { Claim, type ClaimPlacement, Hold, hasSamePieces } from './claim.js';
-import { type ClaimDecisions, Holding } from './holding.js';
+import { Holding } from './holding.js';
 import type { AllocatorClaims, ClaimBlocker, ClaimKey, ClaimRequest, ClaimStatus } from './types.js';
 
 /** The token bucket that limits how many agents all searches together examine. */
@@ -55,8 +56,6 @@ export class ClaimTable implements AllocatorClaims {
   readonly #toFill = new Set<Hold>();
   /** The agents on which tasks have released resources since the last pass. */
   readonly #grown = new Set<AgentState>();
-  /** The agents on which holds have released resources. The next run covers them too. */
-  readonly #freedAgentIds = new Set<string>();
   #pass: Work | undefined;
   #searchTokens = SEARCH_RATE.burst;
   #sequence = 0;
@@ -64,11 +63,12 @@ export class ClaimTable implements AllocatorClaims {
 
   constructor(
     private readonly ledger: Ledger,
+    private readonly setAside: SetAsideLedger,
     minimum: MinAllocatable,
     private readonly tenants: Tenants,
     private readonly hasMaintenance: (agentId: string) => boolean,
   ) {
-    this.#holding = new Holding(ledger, minimum);
+    this.#holding = new Holding(ledger, setAside, minimum);
   }
 
   get holds(): ReadonlyMap<AgentState, Hold> {
@@ -77,7 +77,7 @@ export class ClaimTable implements AllocatorClaims {
 
   /** Whether a run can ignore claims. */
   get isIdle(): boolean {
-    return this.#claims.size === 0 && this.#freedAgentIds.size === 0 && this.#pass === undefined;
+    return this.#claims.size === 0 && this.#pass === undefined;
   }
 
   /** Whether the client has a claim, or without one, whether any client has. */
@@ -215,7 +215,7 @@ export class ClaimTable implements AllocatorClaims {
   suspend(agent: AgentState): void {
     const hold = this.#holds.get(agent);
     if (hold === undefined) return;
-    this.#empty(hold);
+    this.setAside.release(hold);
     this.#touch(hold);
   }
 
@@ -251,10 +251,8 @@ export class ClaimTable implements AllocatorClaims {
 
   onOfferEnded(frameworkId: string, offer: { readonly agentId: string; readonly resources: Resources }): void {
     const hold = this.#holdOn(offer.agentId);
-    if (hold?.claim.client.frameworkId !== frameworkId || hold.offer?.resources.equals(offer.resources) !== true)
-      return;
-    hold.acceptedPieces = hold.offer.pieces;
-    hold.offer = undefined;
+    if (hold?.endOffer(frameworkId, offer.resources) !== true) return;
+    hold.acceptedPieces = hold.offeredPieces;
     this.#touch(hold);
   }
 
@@ -280,12 +278,8 @@ export class ClaimTable implements AllocatorClaims {
 
   // The pass.
 
-  /** Runs one slice of the pass that precedes a run over `agentIds`. */
-  step(
-    agentIds: ReadonlySet<string> | undefined,
-    nowMs: number,
-    budget: number,
-  ): ClaimDecisions & { readonly done: boolean } {
+  /** Runs one slice of the pass that precedes a run over `agentIds`. Returns whether the pass is complete. */
+  step(agentIds: ReadonlySet<string> | undefined, nowMs: number, budget: number): boolean {
     this.#advanceTo(nowMs);
     this.#pass ??= this.#runPass(agentIds);
     for (let cost = 0; this.#pass !== undefined && cost < budget;) {
@@ -293,25 +287,20 @@ export class ClaimTable implements AllocatorClaims {
       if (next.done === true) this.#pass = undefined;
       else cost += next.value;
     }
-    return { ...this.#holding.takeDecisions(), done: this.#pass === undefined };
+    return this.#pass === undefined;
   }
 
   /** Holds what has become free on chosen agents since the last slice. Returns whether holds may have changed. */
   fill(): boolean {
-    const isChanged = this.#toFill.size > 0 || this.#freedAgentIds.size > 0;
+    const isChanged = this.#toFill.size > 0;
     for (const hold of this.#toFill) this.#fill(hold);
     return isChanged;
   }
 
-  /** Returns the agents of the run that starts now: `agentIds`, and those on which holds have released resources. */
-  takeRunAgents(agentIds: ReadonlySet<string> | undefined): ReadonlySet<string> | undefined {
-    const freed = drain(this.#freedAgentIds);
-    return agentIds === undefined || freed.length === 0 ? agentIds : new Set([...agentIds, ...freed]);
-  }
-
   *#runPass(agentIds: ReadonlySet<string> | undefined): Work {
     const due = this.#selectReviews();
-    const grown = drain(this.#grown);
+    const grown = [...this.#grown];
+    this.#grown.clear();
     for (const claim of [...(grown.length > 0 ? this.#claims.values() : due)].sort(compareClaims)) {
       if (due.has(claim)) yield* this.#review(claim);
       else if (claim.holds.size > 0) yield* this.#moveToFreeAgents(claim, grown);
@@ -329,7 +318,8 @@ export class ClaimTable implements AllocatorClaims {
   #fill(hold: Hold): void {
     this.#toFill.delete(hold);
     const isRecalled = hold.claim.request.borrows === true && this.ledger.lending.isDue;
-    if (hold.isPaused || isRecalled || (!this.ledger.tree.quota.isEmpty && hold.canSaveQuota)) this.#empty(hold);
+    if (hold.isPaused || isRecalled || (!this.ledger.tree.quota.isEmpty && hold.canSaveQuota))
+      this.setAside.release(hold);
     hold.lacksQuota = !this.#holding.fill(hold);
     // Quota can become free on any agent, so a hold that it restricts is tried again in every pass.
     if (hold.lacksQuota) this.#toServe.add(hold.claim);
@@ -343,7 +333,7 @@ export class ClaimTable implements AllocatorClaims {
       .filter((other) => other.position > position && other.pinned === 0 && other.hasHold((one) => one.shortfall > 0))
       .flatMap((other) => [...other.holds.values()]);
     if (later.length === 0) return;
-    for (const hold of later) this.#holding.empty(hold);
+    for (const hold of later) this.setAside.release(hold);
     for (const hold of [...lacking, ...later]) this.#fill(hold);
   }
 
@@ -466,7 +456,7 @@ export class ClaimTable implements AllocatorClaims {
   }
 
   #resize(hold: Hold, pieces: number): void {
-    if (pieces < hold.pieces) this.#empty(hold);
+    if (pieces < hold.pieces) this.setAside.release(hold);
     hold.pieces = pieces;
     hold.pinned = Math.min(hold.pinned, pieces);
     hold.claim.revision++;
@@ -475,11 +465,6 @@ export class ClaimTable implements AllocatorClaims {
     hold.claim.holds.delete(hold.agent);
     this.#holds.delete(hold.agent);
     this.#toFill.delete(hold);
-  }
-
-  #empty(hold: Hold): void {
-    if (!hold.held.isEmpty) this.#freedAgentIds.add(hold.agent.id);
-    this.#holding.empty(hold);
   }
 
   #touch(hold: Hold): void {
@@ -587,11 +572,4 @@ export class ClaimTable implements AllocatorClaims {
       ([agent, pieces]) => this.#mayUse(claim, agent) && claim.countFitting(agent, Resources.empty) >= pieces,
     );
   }
-}
-
-/** Empties the set and returns its former members. */
-function drain<Item>(set: Set<Item>): Item[] {
-  const items = [...set];
-  set.clear();
-  return items;
 }

@@ -5,6 +5,7 @@ import { findAgentClientMismatch, isQuotaResource } from '../allocator/eligibili
 import type { AgentPredicate } from '../allocator/offer-constraints.js';
 import { Quantities } from '../allocator/quantities.js';
 import { Resources } from '../resources/resources.js';
+import { SetAside } from '../set-aside.js';
 import type { Tenant } from '../sharing/tenant.js';
 import { HOLD_TIMEOUT } from '../timing.js';
 import { Piece } from './piece.js';
@@ -155,24 +156,14 @@ export class Claim {
   }
 }
 
-/** An outstanding offer that contains held resources. */
-interface HoldOffer {
-  /** The whole offer, tagged with the role. */
-  readonly resources: Resources;
-  readonly held: Resources;
-  /** The number of ready pieces in the offer. It is 0 for backfill. */
-  readonly pieces: number;
-}
-
-export class Hold {
+export class Hold extends SetAside {
   pieces = 0;
   /** The number of `pieces` that a preemption plan has fixed here. */
   pinned = 0;
-  /** The untagged resources that are charged to the claimant and are not on offer. */
-  held = Resources.empty;
   /** Whether quota kept the last attempt from holding all the free resources that the pieces need. */
   lacksQuota = false;
-  offer: HoldOffer | undefined;
+  /** The number of ready pieces in the last offer. It is 0 for backfill. */
+  offeredPieces = 0;
   /** The number of ready pieces in the offer that has just ended. A launch that follows uses them up. */
   acceptedPieces: number | undefined;
   /** The number of ready offers since the last launch, and the earliest time of the next one. */
@@ -189,13 +180,10 @@ export class Hold {
 
   constructor(
     readonly claim: Claim,
-    readonly agent: AgentState,
+    agent: AgentState,
     public progressAtMs: number,
-  ) {}
-
-  /** The held resources, including those on offer to the claimant. */
-  get secured(): Resources {
-    return this.held.add(this.offer?.held ?? Resources.empty);
+  ) {
+    super(agent, claim.client);
   }
 
   /**
@@ -208,7 +196,7 @@ export class Hold {
   }
 
   get hasReadyOffer(): boolean {
-    return (this.offer?.pieces ?? 0) > 0;
+    return this.offer !== undefined && this.offeredPieces > 0;
   }
 
   /** The amounts on the agent that no task uses, and that are not kept for a framework. */

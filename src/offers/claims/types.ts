@@ -108,7 +108,7 @@ export interface ClaimStatus extends ClaimKey {
 export interface ClaimRescind {
   readonly agentId: string;
   /** The framework and role whose offers stay. If undefined, all offers are rescinded. */
-  readonly except: ClaimKey | undefined;
+  readonly except?: ClaimKey | undefined;
   /** A framework that gets the default filter, as if it had declined. DRF might otherwise return the whole offer to it. */
   readonly declinedBy?: string | undefined;
 }

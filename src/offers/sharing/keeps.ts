@@ -1,7 +1,4 @@
-/**
- * Keeps free resources of an agent for one client, and offers them to it. Like those of a claim, they are charged to the
- * client, so neither claims nor allocation runs can see them. places.ts and turns.ts decide what is kept.
- */
+/** Fills and offers the *keeps*: the places of places.ts and the turns of turns.ts. */
 import type { AgentState, FrameworkRoleClient } from '../allocator/allocator-state.js';
 import { findAgentClientMismatch, findOfferBlocker, isResourceVisible } from '../allocator/eligibility.js';
 import type { Ledger } from '../allocator/ledger.js';
@@ -9,39 +6,36 @@ import type { MinAllocatable } from '../allocator/min-allocatable.js';
 import { limitToOfferFraction } from '../allocator/offer-fraction.js';
 import { CONSTANT_RANDOM } from '../allocator/shrink.js';
 import type { ClaimTable } from '../claims/claim-table.js';
-import { type ClaimDecisions, countHeld, withinQuota } from '../claims/holding.js';
 import { type KeepBid, wins } from '../precedence.js';
 import { Resources } from '../resources/resources.js';
+import { SetAside, type SetAsideLedger } from '../set-aside.js';
 import { OFFER_ANSWER_MS } from '../timing.js';
 import type { Tenant } from './tenant.js';
 
 /** The most keeps that one pass offers. The rest follow in the next passes. */
 const MAX_OFFERS_PER_PASS = 1000;
 
-export class Keep implements KeepBid {
+export class Keep extends SetAside implements KeepBid {
   /** The untagged resources to keep. */
   wanted = Resources.empty;
-  /** The part that is charged to the client and is not on offer. */
-  held = Resources.empty;
-  /** The outstanding offer, its part of `wanted`, and from when it may be rescinded for a larger one. */
-  offer: { readonly resources: Resources; readonly held: Resources; rescindAtMs: number } | undefined;
+  /** The offer that is being rescinded for a larger one. */
+  rescinded: SetAside['offer'];
   /** Whether it has ever had all of `wanted`, or all that quota allows. A decline does not reset this. */
   wasFilled = false;
 
   constructor(
-    readonly agent: AgentState,
-    readonly client: FrameworkRoleClient,
+    agent: AgentState,
+    client: FrameworkRoleClient,
     readonly tenant: Tenant,
     readonly kind: 'place' | 'turn',
-  ) {}
-
-  get secured(): Resources {
-    return this.held.add(this.offer?.held ?? Resources.empty);
+  ) {
+    super(agent, client);
   }
 }
 
 export interface KeepContext {
   readonly ledger: Ledger;
+  readonly setAside: SetAsideLedger;
   readonly claims: ClaimTable;
   readonly minimum: MinAllocatable;
   readonly maxOfferFraction: number | undefined;
@@ -50,13 +44,10 @@ export interface KeepContext {
 export class Keeps {
   /** The keeps of each agent, with those for replacements first. */
   readonly byAgent = new Map<AgentState, readonly Keep[]>();
-  /** The agents on which keeps have released resources. The next run covers them too. */
-  readonly freedAgentIds = new Set<string>();
   readonly #toFill = new Set<AgentState>();
   readonly #toOffer = new Set<Keep>();
   /** Each client's keeps that a pass could not offer. */
   readonly #unoffered = new WeakMap<FrameworkRoleClient, Set<Keep>>();
-  #decisions: ClaimDecisions = { offers: [], rescinds: [] };
   #isEnforced = false;
 
   constructor(private readonly context: KeepContext) {}
@@ -106,21 +97,13 @@ export class Keeps {
   }
 
   onOfferEnded(frameworkId: string, agent: AgentState, resources: Resources): void {
-    for (const keep of this.byAgent.get(agent) ?? []) {
-      if (keep.client.frameworkId !== frameworkId || keep.offer?.resources.equals(resources) !== true) continue;
-      keep.offer = undefined;
-      this.#toFill.add(agent);
-    }
-  }
-
-  /** Has the caller rescind the agent's offers. See `ClaimRescind.declinedBy`. */
-  rescindOn({ id }: AgentState, declinedBy?: string): void {
-    this.#decisions.rescinds.push({ agentId: id, except: undefined, declinedBy });
+    for (const keep of this.byAgent.get(agent) ?? [])
+      if (keep.endOffer(frameworkId, resources)) this.#toFill.add(agent);
   }
 
   /** Holds what the keeps of changed agents lack. Returns whether there were any. */
   fill(): boolean {
-    const isChanged = this.#toFill.size > 0 || this.freedAgentIds.size > 0;
+    const isChanged = this.#toFill.size > 0;
     for (const agent of this.#toFill) {
       for (const keep of this.byAgent.get(agent) ?? []) this.#fill(keep);
       this.#publish(agent);
@@ -129,8 +112,8 @@ export class Keeps {
     return isChanged;
   }
 
-  /** Offers what `fill` has held, and returns the decisions since the last call. */
-  serve(nowMs: number): ClaimDecisions {
+  /** Offers what `fill` has held. */
+  serve(nowMs: number): void {
     let left = Math.min(MAX_OFFERS_PER_PASS, this.#toOffer.size);
     for (const keep of this.#toOffer) {
       if (left-- === 0) break;
@@ -139,14 +122,11 @@ export class Keeps {
       if (!keep.held.isEmpty)
         this.#unoffered.set(keep.client, (this.#unoffered.get(keep.client) ?? new Set<Keep>()).add(keep));
     }
-    const decisions = this.#decisions;
-    this.#decisions = { offers: [], rescinds: [] };
-    return decisions;
   }
 
   #fill(keep: Keep): void {
-    const { claims, ledger } = this.context;
-    const { agent, client } = keep;
+    const { claims, setAside } = this.context;
+    const { agent } = keep;
     const mayKeep = this.#mayKeep(keep);
     // The offer becomes an ordinary one, which a claim may rescind.
     if (!mayKeep) keep.offer = undefined;
@@ -155,12 +135,8 @@ export class Keeps {
     const lacking = wanted.subtract(keep.held);
     if (!intersect(lacking.subtract(agent.available), claims.holds.get(agent)?.held ?? Resources.empty).isEmpty)
       claims.suspend(agent);
-    const free = intersect(lacking, agent.available);
-    const added = withinQuota(ledger, client.role, free);
-    ledger.charge(agent, client, added);
-    countHeld(ledger, client.role, added, 1);
-    keep.held = keep.held.add(added);
-    keep.wasFilled ||= added !== free || keep.secured.contains(keep.wanted);
+    const isWithinQuota = setAside.take(keep, intersect(lacking, agent.available));
+    keep.wasFilled ||= !isWithinQuota || keep.secured.contains(keep.wanted);
     if (!keep.held.isEmpty) this.#toOffer.add(keep);
   }
 
@@ -176,14 +152,14 @@ export class Keeps {
    * frameworks combine two offers. What the client declines is held again.
    */
   #offer(keep: Keep, nowMs: number): void {
-    const { ledger, maxOfferFraction, minimum } = this.context;
+    const { ledger, maxOfferFraction, minimum, setAside } = this.context;
     const { agent, client } = keep;
     const own = this.byAgent.get(agent)?.filter((other) => other.client === client) ?? [];
-    const [outstanding] = own.flatMap(({ offer }) => offer ?? []);
-    if (outstanding !== undefined) {
-      if (nowMs < outstanding.rescindAtMs) return;
-      this.rescindOn(agent);
-      outstanding.rescindAtMs = Number.POSITIVE_INFINITY;
+    const offered = own.find(({ offer }) => offer !== undefined);
+    if (offered?.offer !== undefined) {
+      if (nowMs - offered.offer.madeAtMs < OFFER_ANSWER_MS || offered.rescinded === offered.offer) return;
+      setAside.rescind(agent);
+      offered.rescinded = offered.offer;
       return;
     }
     if (!ledger.isOpen(client.slot)) {
@@ -194,29 +170,15 @@ export class Keeps {
     const held = Resources.sum(own.map((one) => one.held));
     const fraction = { maxOfferFraction, minimum, names: ledger.names, random: CONSTANT_RANDOM };
     const free = agent.available.filter((entry) => !entry.kind.shared && isResourceVisible(client, entry));
-    const extras = withinQuota(ledger, client.role, limitToOfferFraction(fraction, keep, free, held));
+    const extras = setAside.withinQuota(client.role, limitToOfferFraction(fraction, keep, free, held));
     const offer = held.add(extras);
     if (findOfferBlocker(agent, client, offer, { minimum, filters: ledger.filters }) !== undefined) return;
-    const { frameworkId, role } = client;
-    const resources = offer.allocatedTo(role.path);
-    ledger.charge(agent, client, extras);
-    ledger.countOffer(frameworkId, 1);
-    countHeld(ledger, role, held, -1);
-    const rescindAtMs = nowMs + OFFER_ANSWER_MS;
-    for (const one of own)
-      if (!one.held.isEmpty) [one.held, one.offer] = [Resources.empty, { resources, held: one.held, rescindAtMs }];
-    this.#decisions.offers.push({ frameworkId, agentId: agent.id, role: role.path, resources });
+    setAside.offer([keep, ...own.filter((other) => other !== keep && !other.held.isEmpty)], extras, nowMs);
   }
 
   #release(keep: Keep, resources: Resources): void {
-    if (resources.isEmpty) return;
-    const { agent, client } = keep;
-    const { claims, ledger } = this.context;
-    keep.held = keep.held.subtract(resources);
-    countHeld(ledger, client.role, resources, -1);
-    ledger.release(agent, client, resources.allocatedTo(client.role.path), false);
-    claims.onFreed(agent, true);
-    this.freedAgentIds.add(agent.id);
+    this.context.setAside.release(keep, resources);
+    if (!resources.isEmpty) this.context.claims.onFreed(keep.agent, true);
   }
 
   /** Tells claims what they cannot get on the agent. */

@@ -1,7 +1,6 @@
 /** Applies the rules of places.ts and turns.ts while batch work waits, and does not affect offers otherwise. */
 import type { AgentState, FrameworkRoleClient } from '../allocator/allocator-state.js';
 import { addScalars } from '../allocator/quantities.js';
-import type { ClaimDecisions } from '../claims/holding.js';
 import { Resources } from '../resources/resources.js';
 import { KEEP_MS, REVIEW_MS, URGENT_REVIEW_MS } from '../timing.js';
 import { type Keep, type KeepContext, Keeps } from './keeps.js';
@@ -153,19 +152,6 @@ export class Sharing implements AllocatorSharing {
       this.#mayNeedTurns = this.#turns.review(nowMs);
     }
     return this.keeps.fill();
-  }
-
-  /** Returns the offers of what is kept, and the agents of the run that starts now. Call this after the claims' pass. */
-  serve(
-    agentIds: ReadonlySet<string> | undefined,
-    nowMs: number,
-  ): ClaimDecisions & { readonly agentIds: typeof agentIds } {
-    const { freedAgentIds } = this.keeps;
-    const all =
-      agentIds === undefined || freedAgentIds.size === 0 ? agentIds : new Set([...agentIds, ...freedAgentIds]);
-    freedAgentIds.clear();
-    const { offers, rescinds } = this.keeps.serve(nowMs);
-    return { offers, rescinds, agentIds: all };
   }
 
   #drop(keep: Keep): void {

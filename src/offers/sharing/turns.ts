@@ -152,7 +152,7 @@ export class Turns {
     if (turn.offer !== undefined && this.keeps.isEnforced) {
       // The filter of a decline would not block a larger offer, which the framework would then hold again.
       this.context.ledger.filters.add(client.slot, agent.slot, agent.total, nowMs + ANSWER_MS.min, undefined);
-      this.keeps.rescindOn(agent, client.frameworkId);
+      this.context.setAside.rescind(agent, { declinedBy: client.frameworkId });
     }
     const restsUntilMs = nowMs + REST_FACTOR * (nowMs - turn.sinceMs);
     // A framework that has launched elsewhere meanwhile has demand, so only this agent did not suit it.
@@ -210,7 +210,7 @@ export class Turns {
     const notOffered = agent.available
       .add(agent.kept)
       .add(this.context.claims.holds.get(agent)?.held ?? Resources.empty);
-    if (!notOffered.contains(intersect(turn.wanted, unused))) this.keeps.rescindOn(agent);
+    if (!notOffered.contains(intersect(turn.wanted, unused))) this.context.setAside.rescind(agent);
   }
 
   /**
