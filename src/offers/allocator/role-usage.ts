@@ -1,20 +1,15 @@
-/**
- * Reports each role's usage and fair share for views (src/wire/proto/DESIGN.md#fair-shares). A parent's fair share is
- * divided by weight among its active children; its own frameworks count as one child of weight 1. Read-only.
- */
+/** Reports each role's usage and fair share for views. Read-only. */
 
 import { fromMilli } from '../resources/resource-value.js';
 import type { RoleUsage } from './allocator.js';
 import type { RoleNode, RoleQuota } from './allocator-state.js';
+import { FairShares } from './fair-share.js';
 import type { Ledger } from './ledger.js';
-
-/** Weight of a role's own frameworks when they compete with its child roles. */
-const OWN_WEIGHT = 1;
 
 type Amounts = ReadonlyMap<string, number>;
 
 export function describeRoles(ledger: Ledger): RoleUsage[] {
-  const fairShareOf = fairShares(ledger);
+  const fairShares = new FairShares();
   const onLoan = ledger.names.names.map((_, index) => ledger.lending.onLoan(index));
   return Array.from(ledger.tree.all(), (node) => ({
     name: node.path,
@@ -30,8 +25,8 @@ export function describeRoles(ledger: Ledger): RoleUsage[] {
     consumed: amounts(ledger, (index) => node.allocatedQuota.get(index) + node.reservations.get(index)),
     offeredQuota: amounts(ledger, (index) => node.chargedQuota.get(index) - node.allocatedQuota.get(index)),
     dominantShare: ledger.dominantShare((index) => node.allocated.get(index)),
-    fairShare: fairShareOf.get(node),
-    frameworkFairShare: fairShareOfEachClient(node, fairShareOf.get(node)),
+    fairShare: node.isActive || node === ledger.tree.root ? fairShares.ofRole(node) : undefined,
+    frameworkFairShare: node.activeClients > 0 ? fairShares.ofClient({ active: true, role: node }) : undefined,
     ...describeQuota(ledger, node.quota),
     ...(onLoan.some(Boolean) && describeLoans(ledger, node, onLoan)),
   }));
@@ -69,31 +64,6 @@ function amounts({ names }: Ledger, milliOf: (index: number) => number): Amounts
     if (milli > 0) out.set(name, fromMilli(milli));
   }
   return out;
-}
-
-/** Computes the fair share of every active role. O(roles). */
-function fairShares({ tree }: Ledger): ReadonlyMap<RoleNode, number> {
-  const shares = new Map<RoleNode, number>([[tree.root, 1]]);
-  const weightOfChildren = new Map<RoleNode, number>();
-  for (const node of tree.all()) {
-    const { parent } = node;
-    const ofParent = parent === undefined ? undefined : shares.get(parent);
-    if (parent === undefined || ofParent === undefined || !node.isActive) continue;
-    const siblings = weightOfChildren.get(parent) ?? weightOfActive(parent);
-    weightOfChildren.set(parent, siblings);
-    shares.set(node, (ofParent * node.weight) / siblings);
-  }
-  return shares;
-}
-
-function fairShareOfEachClient(role: RoleNode, ofRole = 0): number | undefined {
-  return role.activeClients === 0 ? undefined : (ofRole * OWN_WEIGHT) / weightOfActive(role) / role.activeClients;
-}
-
-function weightOfActive(parent: RoleNode): number {
-  let weight = parent.activeClients > 0 ? OWN_WEIGHT : 0;
-  for (const child of parent.children.values()) if (child.isActive) weight += child.weight;
-  return weight;
 }
 
 function describeQuota(ledger: Ledger, quota: RoleQuota | undefined): Pick<RoleUsage, 'guarantee' | 'limit'> {

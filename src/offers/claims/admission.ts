@@ -2,8 +2,10 @@
  * Decides whether quota and fair sharing allow a claim to be served. It counts only what tasks use. Offers come and go,
  * and a claim that counted its own held resources would lose them again. Read-only.
  */
-import { DEFAULT_WEIGHT, type FrameworkRoleClient, type RoleNode } from '../allocator/allocator-state.js';
+
+import type { RoleNode } from '../allocator/allocator-state.js';
 import { isQuotaResource } from '../allocator/eligibility.js';
+import { FairShares } from '../allocator/fair-share.js';
 import type { Ledger } from '../allocator/ledger.js';
 import { CategorizedQuantitiesBuffer, Quantities } from '../allocator/quantities.js';
 import { Resources } from '../resources/resources.js';
@@ -22,7 +24,7 @@ export function rankClaim(ledger: Ledger, claim: Claim): ClaimRank {
   const shares = pathOf(client.role).map((role) => usedShare(ledger, role, yielded) / role.weight);
   return {
     isGuaranteed: countGuaranteed(ledger, client.role, (index) => piece(index) * remaining, yielded) > 0,
-    shares: [...shares, frameworkShare(ledger, client, yielded)],
+    shares: [...shares, claim.tenant.usedShare(yielded)],
   };
 }
 
@@ -49,7 +51,7 @@ export function findAdmissionBlocker(
     const byHeadroom = findHeadroomBlocker(ledger, claim, demand, others);
     if (byHeadroom !== undefined) return byHeadroom;
   }
-  const spare = spareShare(ledger, client, fairShareOf(ledger, client.role), yielded) + EPSILON;
+  const spare = spareShare(ledger, claim, lowestShareAllowance(ledger, client.role), yielded) + EPSILON;
   if (spare < 0) return 'FAIR_SHARE';
   const ahead = others.filter((other) => other.client === client && other.position <= claim.position);
   return spare < ledger.dominantShare(demandOf(ledger, ahead)) ? 'OTHER_CLAIMS' : undefined;
@@ -75,13 +77,13 @@ export function listLimitedResources(ledger: Ledger, { client, remaining, reques
  * Returns how many separate pieces bring the claimant up to its fair share or its guarantee. Holds precede all offers, so
  * a long queue of small tasks would otherwise take the shares of the other roles.
  */
-export function countFairPieces(ledger: Ledger, { client, request }: Claim): number {
+export function countFairPieces(ledger: Ledger, claim: Claim): number {
+  const { client, request } = claim;
   const piece = amountsOf(ledger, request.piece);
   const pieceShare = ledger.dominantShare(piece);
-  const fair = pathOf(client.role).reduce((share, at) => share * weightFraction(at), 1);
-  const isUncontested = fair === 1 && countFrameworks(client) === 1;
+  const isUncontested = new FairShares().ofClient(client) > 1 - EPSILON;
   if (request.together || isUncontested || pieceShare === 0) return Number.POSITIVE_INFINITY;
-  const withinShare = Math.ceil((spareShare(ledger, client, fair) - EPSILON) / pieceShare);
+  const withinShare = Math.ceil((spareShare(ledger, claim) - EPSILON) / pieceShare);
   return Math.max(withinShare, countGuaranteed(ledger, client.role, piece, Resources.empty));
 }
 
@@ -236,56 +238,32 @@ function countGuaranteed(ledger: Ledger, role: RoleNode, demand: AmountOf, relea
   return Math.max(0, ...counts);
 }
 
-/** Returns how far the role is below `fair` and the framework below its part of it. It is negative if either is above. */
-function spareShare(ledger: Ledger, client: FrameworkRoleClient, fair: number, yielded = Resources.empty): number {
+/**
+ * Returns how far both the role and the framework are below their fair shares, which `allowance` multiplies. It is
+ * negative if either is above.
+ */
+function spareShare(ledger: Ledger, { client, tenant }: Claim, allowance = 1, yielded = Resources.empty): number {
+  const fairShares = new FairShares();
   return Math.min(
-    fair - usedShare(ledger, client.role, yielded),
-    fair / countFrameworks(client) - frameworkShare(ledger, client, yielded),
+    allowance * fairShares.ofRole(client.role) - usedShare(ledger, client.role, yielded),
+    allowance * fairShares.ofClient(client) - tenant.usedShare(yielded),
   );
 }
 
-/** Counts the claimant and the other frameworks that want offers in its role. */
-function countFrameworks({ active, role }: FrameworkRoleClient): number {
-  return role.activeClients + (active ? 0 : 1);
-}
-
 /**
- * Returns the share to which the role's weight entitles it among those that want offers. Roles with different dominant
- * resources can all exceed that fraction, so the lowest share of a top-level role is always fair.
+ * The lowest share of a top-level role is always fair, because roles with different dominant resources can all exceed
+ * their fair shares. Returns the factor by which that raises the shares of the role.
  */
-function fairShareOf(ledger: Ledger, role: RoleNode): number {
-  let fair = 1;
-  for (const at of pathOf(role)) {
-    const rivals = rivalsOf(at);
-    fair *= weightFraction(at);
-    if (at.parent?.parent !== undefined || rivals.length === 0) continue;
-    const lowest = rivals.reduce((min, rival) => Math.min(min, usedShare(ledger, rival) / rival.weight), Infinity);
-    fair = Math.max(fair, lowest * at.weight);
-  }
-  return fair;
-}
-
-/** Returns the role's part of its parent's share. */
-function weightFraction(role: RoleNode): number {
-  const parentWeight = (role.parent?.activeClients ?? 0) > 0 ? DEFAULT_WEIGHT : 0;
-  return role.weight / rivalsOf(role).reduce((sum, { weight }) => sum + weight, role.weight + parentWeight);
-}
-
-function rivalsOf(role: RoleNode): RoleNode[] {
-  return siblingsOf(role).filter((sibling) => sibling.isActive);
+function lowestShareAllowance(ledger: Ledger, role: RoleNode): number {
+  const [top = role] = pathOf(role);
+  const rivals = siblingsOf(top).filter(({ isActive }) => isActive);
+  const lowest = rivals.reduce((min, rival) => Math.min(min, usedShare(ledger, rival) / rival.weight), Infinity);
+  return rivals.length === 0 ? 1 : Math.max(1, (lowest * top.weight) / new FairShares().ofRole(top));
 }
 
 function usedShare(ledger: Ledger, role: RoleNode, yielded = Resources.empty): number {
   const less = amountsOf(ledger, yielded);
   return ledger.dominantShare((index) => role.allocated.get(index) - less(index));
-}
-
-/** Returns a lower bound of the framework's share in use. The ledger separates offers from use only for roles. */
-function frameworkShare(ledger: Ledger, client: FrameworkRoleClient, yielded: Resources): number {
-  const { role } = client;
-  const less = amountsOf(ledger, yielded);
-  const unused: AmountOf = (index) => ledger.tree.chargedOf(role, index) - role.allocated.get(index);
-  return ledger.dominantShare((index) => ledger.chargedTo(client, index) - unused(index) - less(index));
 }
 
 /** Returns the subtree's quota consumption without offers, and without its part of the role-tagged `released`. */

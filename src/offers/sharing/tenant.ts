@@ -50,6 +50,12 @@ export class Tenant {
     return this.ledger.dominantShare((index) => this.used.get(index) + this.vacated.get(index));
   }
 
+  /** Returns the dominant share of the tasks without `leaving`. */
+  usedShare(leaving: Resources): number {
+    const { names } = this.ledger.names;
+    return this.ledger.dominantShare((index) => this.used.get(index) - leaving.scalarMilli(names[index] ?? ''));
+  }
+
   /** The sum of the share and its moving average. The average lets two tenants alternate on room for one task. */
   get load(): number {
     return this.share + this.#recent.share;
@@ -98,9 +104,7 @@ export class Tenant {
   onTaskEnded(leaving: Resources, nowMs: number): void {
     const extra = this.#extra;
     if (extra === undefined || extra.nextAtMs !== undefined) return;
-    const { names } = this.ledger.names;
-    const share = this.ledger.dominantShare((index) => this.used.get(index) - leaving.scalarMilli(names[index] ?? ''));
-    if (share <= extra.share + EPSILON) extra.nextAtMs = nowMs + REST_FACTOR * (nowMs - extra.atMs);
+    if (this.usedShare(leaving) <= extra.share + EPSILON) extra.nextAtMs = nowMs + REST_FACTOR * (nowMs - extra.atMs);
   }
 }
 

@@ -2,13 +2,10 @@
  * Rule 2: a framework that cannot claim gets *turns*, in which one agent's free and freed resources are collected for it.
  * Only a launch shows that it wanted them, so each launch earns more turns, and an unused turn is followed by a rest.
  */
-import {
-  type AgentState,
-  DEFAULT_WEIGHT,
-  type FrameworkRoleClient,
-  type RoleNode,
-} from '../allocator/allocator-state.js';
+
+import type { AgentState, FrameworkRoleClient } from '../allocator/allocator-state.js';
 import { findAgentClientMismatch } from '../allocator/eligibility.js';
+import { FairShares } from '../allocator/fair-share.js';
 import type { Claim } from '../claims/claim.js';
 import { Piece } from '../claims/piece.js';
 import { decide, type KeepBid } from '../precedence.js';
@@ -116,7 +113,9 @@ export class Turns {
     if (!this.keeps.isEnforced) return false;
     let hasTakers = false;
     let candidates: Set<AgentState> | undefined;
-    for (const [client, fair] of fairShares(this.context.ledger.tree.root, 1)) {
+    const fairShares = new FairShares();
+    for (const client of this.context.ledger.clients) {
+      if (client?.active !== true) continue;
       const tenant = this.tenants.of(client.frameworkId, client.role.path);
       tenant.sampleShare(nowMs);
       if (client.isBuiltInScheduler || this.context.claims.hasClaims(client)) continue;
@@ -125,7 +124,7 @@ export class Turns {
       this.#takers.set(client, taker);
       if (nowMs < taker.restsUntilMs || taker.turns.size >= taker.width) continue;
       candidates ??= this.#listCandidates(nowMs);
-      this.#startTurns(taker, fair, candidates, nowMs);
+      this.#startTurns(taker, fairShares.ofClient(client), candidates, nowMs);
     }
     return hasTakers;
   }
@@ -251,15 +250,6 @@ export class Turns {
     const others = allocations.entries().filter(([slot]) => clients[slot]?.isBuiltInScheduler !== true);
     return others.reduce((cpus, [, charged]) => cpus - charged.scalarMilli('cpus'), total.scalarMilli('cpus'));
   }
-}
-
-/** Yields the subtree's active clients with their fair shares, dividing `fair` by weight among active subroles. */
-function* fairShares(role: RoleNode, fair: number): Generator<readonly [FrameworkRoleClient, number]> {
-  const children = [...role.children.values()].filter(({ isActive }) => isActive);
-  const weights = children.reduce((sum, { weight }) => sum + weight, role.activeClients > 0 ? DEFAULT_WEIGHT : 0);
-  for (const child of children) yield* fairShares(child, (fair * child.weight) / weights);
-  for (const client of role.clients.values())
-    if (client.active) yield [client, (fair * DEFAULT_WEIGHT) / weights / role.activeClients];
 }
 
 function scalars(amounts: readonly (readonly [name: string, milli: number])[]): Resources {
