@@ -14,14 +14,19 @@ import { LAUNCH_MS, OVERTAKE_MS } from './timing.js';
 export interface KeepBid {
   readonly client: FrameworkRoleClient;
   readonly tenant: Tenant;
-  readonly kind: 'place' | 'turn' | 'reviewed turn' | 'new turn';
-  readonly isExtra?: boolean;
-  /** The following fields are only read for a new turn. */
-  readonly nowMs?: number;
+  /** A `replacement` is a turn for a lost task. */
+  readonly kind: 'place' | 'replacement' | 'turn';
+  readonly isAboveShare: boolean;
+  /** Defined for a turn that has not begun. */
+  readonly request?: TurnRequest;
+}
+
+interface TurnRequest {
+  readonly nowMs: number;
   /** For how long claims that are about to start have refused the framework a turn. */
-  readonly refusedMs?: number;
+  readonly refusedMs: number;
   /** Caches for each gang whether it is about to start. */
-  readonly startingGangs?: Map<Claim, boolean>;
+  readonly startingGangs: Map<Claim, boolean>;
 }
 
 export interface Rule<Challenger> {
@@ -90,17 +95,16 @@ export const KEEP_RULES: readonly Rule<KeepBid>[] = [
     applies: (_, hold) => hold.pinned > 0,
   },
   {
-    name: 'guaranteed-claim',
-    winner: 'holder',
-    reason: 'A guarantee goes before a framework that has none.',
-    applies: ({ client, kind }, { claim, isPaused }) =>
-      claim.rank.isGuaranteed && (kind === 'new turn' ? !isPaused : !hasGuarantee(client.role)),
-  },
-  {
     name: 'paused-claim',
     winner: 'challenger',
     reason: 'The claim holds nothing there.',
     applies: (_, hold) => hold.isPaused,
+  },
+  {
+    name: 'guaranteed-claim',
+    winner: 'holder',
+    reason: 'A guarantee goes before a framework that has none.',
+    applies: ({ client }, { claim }) => claim.rank.isGuaranteed && !hasGuarantee(client.role),
   },
   {
     name: 'own-claim',
@@ -109,29 +113,35 @@ export const KEEP_RULES: readonly Rule<KeepBid>[] = [
     applies: ({ client }, { claim }) => claim.client === client && (isService(claim) || !client.isBuiltInScheduler),
   },
   {
-    name: 'place',
+    name: 'replacement',
     winner: 'challenger',
-    reason: 'A replacement gets what its predecessor had.',
-    applies: ({ kind }) => kind === 'place',
+    reason: 'A framework may replace what it has lost.',
+    applies: ({ kind }) => kind !== 'turn',
+  },
+  {
+    name: 'guarantee-before-turn',
+    winner: 'holder',
+    reason: 'A claim within a guarantee is certain demand, and a turn is not.',
+    applies: (_, { claim }) => claim.rank.isGuaranteed,
   },
   {
     name: 'lower-stream',
     winner: 'holder',
-    reason: 'Of two streams of similar tasks below their fair shares, the one that has had less goes first.',
-    applies: ({ isExtra, tenant }, { claim }) =>
-      isExtra !== true && isRivalStream(tenant, claim) && claim.tenant.load < tenant.load - EPSILON,
+    reason: 'Of two streams of similar tasks below their fair shares, the one that has less goes first.',
+    applies: ({ isAboveShare, tenant }, { claim }) =>
+      !isAboveShare && isRivalStream(tenant, claim) && claim.tenant.share < tenant.share - EPSILON,
   },
   {
     name: 'free-gang',
     winner: 'holder',
     reason: 'The gang waits for nothing but turns.',
-    applies: ({ kind }, { claim }) => kind !== 'turn' && isFreeGang(claim),
+    applies: (_, { claim }) => isFreeGang(claim),
   },
   {
     name: 'begun-turn',
     winner: 'challenger',
     reason: 'A turn keeps its agent until it ends.',
-    applies: ({ kind }) => kind !== 'new turn',
+    applies: ({ request }) => request === undefined,
   },
   {
     name: 'stream-gives-way',
@@ -144,13 +154,13 @@ export const KEEP_RULES: readonly Rule<KeepBid>[] = [
     name: 'distant-start',
     winner: 'challenger',
     reason: 'The claim could not start before the turn ends anyway.',
-    applies: (bid, hold) => !isAboutToStart(bid, hold),
+    applies: ({ request, tenant }, hold) => request !== undefined && !isAboutToStart(hold, tenant, request),
   },
   {
     name: 'refused-too-long',
     winner: 'challenger',
     reason: 'The claim has had the time that it needed to start.',
-    applies: ({ refusedMs = 0, tenant }) => refusedMs >= tenant.longestTaskMs + LAUNCH_MS,
+    applies: ({ request, tenant }) => (request?.refusedMs ?? 0) >= tenant.longestTaskMs + LAUNCH_MS,
   },
   {
     name: 'about-to-start',
@@ -219,13 +229,13 @@ function isFreeGang(claim: Claim): boolean {
 }
 
 /** Whether the claim waits only for tasks that will end within the time that the framework's own tasks need. */
-function isAboutToStart({ nowMs = 0, startingGangs, tenant }: KeepBid, hold: Hold): boolean {
+function isAboutToStart(hold: Hold, tenant: Tenant, { nowMs, startingGangs }: TurnRequest): boolean {
   const { claim } = hold;
   const windowMs = tenant.longestTaskMs;
   const endsSoon = ({ ageMs, leftMs }: RunningUse) => Math.min(ageMs, Math.abs(leftMs)) < windowMs;
   if (!claim.request.together) return fitsAfter(hold, endsSoon, nowMs);
-  const isStarting = startingGangs?.get(claim) ?? !claim.hasHold((one) => !fitsAfter(one, endsSoon, nowMs));
-  startingGangs?.set(claim, isStarting);
+  const isStarting = startingGangs.get(claim) ?? !claim.hasHold((one) => !fitsAfter(one, endsSoon, nowMs));
+  startingGangs.set(claim, isStarting);
   return isStarting;
 }
 

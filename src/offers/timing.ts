@@ -43,6 +43,18 @@ export const RECALL_AFTER_MS = 5000;
  */
 export const KEEP_MS = { failed: 360_000, killed: 30_000 } as const;
 
+// Lost tasks.
+
+/** How long a lost task may be replaced. The losses that a new leader only presumes are `unknown`. */
+export const LOSS_MS = { known: 3_600_000, unknown: 180_000 };
+/** The number of losses that a new leader presumes for each framework. */
+export const PRESUMED_LOSSES = 3;
+/**
+ * A task that finishes is not lost if its age is `belowMs`, or if `count` of its framework's last `remembered` tasks
+ * have finished within `withinMs`, after at least one part in `ratio` of its time.
+ */
+export const USUAL_FINISH = { belowMs: 60_000, count: 8, remembered: 32, withinMs: 86_400_000, ratio: 4 };
+
 // Turns.
 
 /**
@@ -52,18 +64,19 @@ export const KEEP_MS = { failed: 360_000, killed: 30_000 } as const;
 export const ANSWER_MS = { min: 3000, held: 7000, max: 65_000 };
 /** An agent's tasks are expected to finish within this multiple of the longest that has lately finished there. */
 export const DRAIN_FACTOR = 1.25;
-export const DRAIN_DECAY = 0.9;
-/** Resources are kept in vain, or used above the fair share, for at most one part in `REST_FACTOR + 1` of the time. */
-export const REST_FACTOR = 4;
-/** Batch work that waits only briefly is not delayed for frameworks above their share. */
+/** The pause after an unused turn. Above the fair share, it is at least as long as that turn. */
+export const REST_MS = 30_000;
+/** How many turns lost tasks may have at once: `min` in any cluster, or this part of the agents. */
+export const TURNS_FOR_LOSSES = { min: 3, partOfAgents: 0.1 };
+/** Batch work that waits only briefly is not delayed for an extra task. Evidence of demand expires after this time. */
 export const EXTRA_AFTER_MS = 60_000;
 /**
  * An extra task that has not been given back after `max` counts as ordinary use. For a service, the time starts at `min`
  * and doubles with each one that is kept, so that a new service does not block the updates of the others for long.
  */
 export const FORGIVEN_MS = { min: 60_000, max: 3_600_000 };
-/** The time constant of the moving average of a share. */
-export const RECENT_MS = 600_000;
+/** A gang that was served as an extra task is followed by a pause of this multiple of its duration. */
+export const GANG_REST_FACTOR = 4;
 
 // Reviews of places and turns.
 
@@ -71,4 +84,3 @@ export const RECENT_MS = 600_000;
 export const SHARING_RUN_MS = 1000;
 /** The minimum time between two reviews. */
 export const REVIEW_MS = 900;
-export const URGENT_REVIEW_MS = 50;

@@ -112,7 +112,7 @@ export class Simulation implements SimulatedCluster {
 
   release(work: RunningWork): void {
     const [{ frameworkId }, isService] = [work, work.spec.isLongRunning];
-    const end = { outcome: work.isPreempted ? 'removed' : 'finished', ranMs: this.nowMs - work.startedAtMs } as const;
+    const end = { outcome: work.isPreempted ? 'preempted' : 'finished', ranMs: this.nowMs - work.startedAtMs } as const;
     for (const [agentId, resources] of work.uses) {
       this.#allocator.sharing.onTaskEnded({ frameworkId, agentId, name: '', resources, isService }, end, this.nowMs);
       this.#allocator.sharing.countUse(frameworkId, resources, -1);

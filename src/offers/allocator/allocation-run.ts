@@ -368,6 +368,7 @@ export class AllocationRun {
       const isEligible = this.#servesRequests && findAgentClientMismatch(agent, client) === undefined;
       return isEligible ? resourcesVisibleToClient(agent, client, traits, undefined) : undefined;
     }
+    if (agent.keptFor?.includes(client) === true) return undefined;
     const unanswered = this.#isSearch ? (this.context.ledger.frameworks.get(client.frameworkId)?.offers ?? 0) : 0;
     if (unanswered >= MAX_OFFERS_AHEAD_OF_SEARCH) return undefined;
     let visible: Resources | undefined;

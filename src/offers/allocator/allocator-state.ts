@@ -264,6 +264,8 @@ export class AgentState {
   allocatedRole: string | undefined;
   /** The untagged resources that are kept for replacements and turns, including those on offer. */
   kept: Resources = Resources.empty;
+  /** The clients that get no ordinary offer here, because a second offer would make some return both. */
+  keptFor: readonly FrameworkRoleClient[] | undefined;
   /** Only the ledger changes `active` and `whitelisted`. */
   active = true;
   whitelisted = true;

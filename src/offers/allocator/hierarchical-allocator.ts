@@ -296,6 +296,7 @@ export class HierarchicalAllocator implements Allocator {
     const agent = this.#getAgent(agentId);
     this.#runner.dropHeld({ agentSlot: agent.slot });
     this.#ledger.setAgentFlags(agent, { active: false });
+    this.sharing.onAgentDeactivated(agent);
     this.claims.onAgentLost(agent);
   }
 

@@ -63,7 +63,18 @@ export function findAdmissionBlocker(
  */
 export function mayExceedShare({ request, tenant }: Claim, nowMs: number): boolean {
   const isFirstGang = request.together && tenant.batchTasks === 0;
-  return (request.isLongRunning === true || isFirstGang) && tenant.mayTakeExtra(nowMs);
+  return (request.isLongRunning === true || isFirstGang) && nowMs >= tenant.nextExtraAtMs;
+}
+
+/** Returns how many lost instances a claim for a service may replace above the fair share. */
+export function countReplaceable({ request, tenant }: Claim, nowMs: number): number {
+  tenant.losses.forgetOld(nowMs);
+  return request.isLongRunning === true && tenant.mayReplace(nowMs) ? tenant.losses.count : 0;
+}
+
+/** Whether the unused guarantee of the role or of an ancestor has room for the resources. */
+export function isWithinGuarantee(ledger: Ledger, role: RoleNode, resources: Resources): boolean {
+  return countGuaranteed(ledger, role, amountsOf(ledger, resources), Resources.empty) > 0;
 }
 
 export function listLimitedResources(ledger: Ledger, { client, remaining, request }: Claim): readonly string[] {

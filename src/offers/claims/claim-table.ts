@@ -17,6 +17,7 @@ import type { Tenants } from '../sharing/tenant.js';
 import { RECLAIM_AFTER_MS, UNWANTED_AFTER_MS } from '../timing.js';
 import {
   countFairPieces,
+  countReplaceable,
   findAdmissionBlocker,
   fitsQuota,
   headroomOfOthers,
@@ -264,7 +265,7 @@ export class ClaimTable implements AllocatorClaims {
     claim.isBackfilled = hold.acceptedPieces === 0;
     if (claim.isBackfilled) return;
     const pieces = Math.min(hold.acceptedPieces, hold.pieces, claim.remaining);
-    if (claim.isExtra) claim.tenant.takeExtra(claim.request.isLongRunning === true, this.#nowMs);
+    if (claim.isExtra) claim.tenant.takeExtra(claim.request.isLongRunning ? 'service' : 'gang', this.#nowMs);
     claim.launched += pieces;
     claim.fairPieces -= pieces;
     if (claim.fairPieces <= 0) claim.blocker = 'FAIR_SHARE';
@@ -352,7 +353,8 @@ export class ClaimTable implements AllocatorClaims {
   *#review(claim: Claim): Work {
     if (!headroomOfOthers(claim.client.role).isEmpty) yield* sumLongRunning(this.ledger, claim, AGENT_COST);
     if (!this.#toReview.delete(claim) || !this.#isMovable(claim)) return;
-    claim.fairPieces = countFairPieces(this.ledger, claim);
+    const replaceable = countReplaceable(claim, this.#nowMs);
+    claim.fairPieces = Math.max(replaceable, countFairPieces(this.ledger, claim));
     const result = yield* this.#search(claim, this.ledger.agents);
     if (result === undefined) return;
     claim.reviewedAtMs = this.#nowMs;
@@ -361,9 +363,10 @@ export class ClaimTable implements AllocatorClaims {
     else {
       const blocker = findAdmissionBlocker(this.ledger, claim, result, this.#claims.values());
       const isUnwanted = this.#nowMs - (claim.freeSinceMs ?? Infinity) >= UNWANTED_AFTER_MS;
-      claim.isExtra = blocker === 'FAIR_SHARE' && mayExceedShare(claim, this.#nowMs);
-      if (blocker === undefined || claim.isExtra || (blocker === 'FAIR_SHARE' && isUnwanted))
-        this.#place(claim, result);
+      const isAboveShare = blocker === 'FAIR_SHARE';
+      claim.isExtra = isAboveShare && replaceable === 0 && mayExceedShare(claim, this.#nowMs);
+      const isExempt = claim.isExtra || replaceable > 0 || isUnwanted;
+      if (blocker === undefined || (isAboveShare && isExempt)) this.#place(claim, result);
       else this.#block(claim, blocker);
     }
     yield claim.holds.size * HOLD_COST;

@@ -164,7 +164,7 @@ function claimedDetail(context: ExplainQueryContext, pair: AgentClientPair): Rea
     .filter(({ client, secured }) => client !== pair.client && !secured.isEmpty)
     .map(({ client, kind, secured }) => ({
       ...holderOf(client, secured),
-      keptFor: kind === 'place' ? ('replacement' as const) : kind,
+      keptFor: kind === 'place' ? ('replacement' as const) : ('turn' as const),
     }));
   const claimed = hold && { ...holderOf(hold.claim.client, hold.secured), claimName: hold.claim.request.name };
   const request = resourceRequestForClient(context, pair.client);

@@ -1,4 +1,5 @@
 /** Fills and offers the *keeps*: the places of places.ts and the turns of turns.ts. */
+
 import type { AgentState, FrameworkRoleClient } from '../allocator/allocator-state.js';
 import { findAgentClientMismatch, findOfferBlocker, isResourceVisible } from '../allocator/eligibility.js';
 import type { Ledger } from '../allocator/ledger.js';
@@ -11,6 +12,7 @@ import { Resources } from '../resources/resources.js';
 import { SetAside, type SetAsideLedger } from '../set-aside.js';
 import { OFFER_ANSWER_MS } from '../timing.js';
 import type { Tenant } from './tenant.js';
+import type { OfferLookup } from './types.js';
 
 /** The most keeps that one pass offers. The rest follow in the next passes. */
 const MAX_OFFERS_PER_PASS = 1000;
@@ -18,16 +20,17 @@ const MAX_OFFERS_PER_PASS = 1000;
 export class Keep extends SetAside implements KeepBid {
   /** The untagged resources to keep. */
   wanted = Resources.empty;
-  /** The offer that is being rescinded for a larger one. */
-  rescinded: SetAside['offer'];
+  /** Whether the framework's offers on the agent are being rescinded, to be replaced by one that includes `held`. */
+  isRescinding = false;
   /** Whether it has ever had all of `wanted`, or all that quota allows. A decline does not reset this. */
   wasFilled = false;
+  readonly isAboveShare: boolean = false;
 
   constructor(
     agent: AgentState,
     client: FrameworkRoleClient,
     readonly tenant: Tenant,
-    readonly kind: 'place' | 'turn',
+    readonly kind: KeepBid['kind'],
   ) {
     super(agent, client);
   }
@@ -49,6 +52,8 @@ export class Keeps {
   /** Each client's keeps that a pass could not offer. */
   readonly #unoffered = new WeakMap<FrameworkRoleClient, Set<Keep>>();
   #isEnforced = false;
+  /** See `AllocatorSharing.findOffersWith`. */
+  hasOffer: OfferLookup = () => false;
 
   constructor(private readonly context: KeepContext) {}
 
@@ -65,7 +70,7 @@ export class Keeps {
 
   add(keep: Keep): void {
     const others = this.byAgent.get(keep.agent) ?? [];
-    this.byAgent.set(keep.agent, keep.kind === 'turn' ? [...others, keep] : [keep, ...others]);
+    this.byAgent.set(keep.agent, keep.kind === 'place' ? [keep, ...others] : [...others, keep]);
     this.touch(keep.agent);
   }
 
@@ -97,8 +102,12 @@ export class Keeps {
   }
 
   onOfferEnded(frameworkId: string, agent: AgentState, resources: Resources): void {
-    for (const keep of this.byAgent.get(agent) ?? [])
-      if (keep.endOffer(frameworkId, resources)) this.#toFill.add(agent);
+    for (const keep of this.byAgent.get(agent) ?? []) {
+      if (keep.client.frameworkId !== frameworkId) continue;
+      keep.endOffer(frameworkId, resources);
+      keep.isRescinding = false;
+      this.#toFill.add(agent);
+    }
   }
 
   /** Holds what the keeps of changed agents lack. Returns whether there were any. */
@@ -126,8 +135,8 @@ export class Keeps {
 
   #fill(keep: Keep): void {
     const { claims, setAside } = this.context;
-    const { agent } = keep;
-    const mayKeep = this.#mayKeep(keep);
+    const { agent, client } = keep;
+    const mayKeep = this.#isEnforced && mayKeepOn(agent, client) && wins(keep, claims.holds.get(agent));
     // The offer becomes an ordinary one, which a claim may rescind.
     if (!mayKeep) keep.offer = undefined;
     const wanted = mayKeep ? keep.wanted.subtract(keep.offer?.held ?? Resources.empty) : Resources.empty;
@@ -140,13 +149,6 @@ export class Keeps {
     if (!keep.held.isEmpty) this.#toOffer.add(keep);
   }
 
-  #mayKeep(keep: Keep): boolean {
-    const { agent, client } = keep;
-    const isUsable = agent.active && agent.whitelisted && !agent.overcommitted;
-    if (!this.#isEnforced || !isUsable || findAgentClientMismatch(agent, client) !== undefined) return false;
-    return wins(keep, this.context.claims.holds.get(agent));
-  }
-
   /**
    * Makes one ordinary offer of the free resources and of all that is held for the client on the agent, because few
    * frameworks combine two offers. What the client declines is held again.
@@ -155,11 +157,15 @@ export class Keeps {
     const { ledger, maxOfferFraction, minimum, setAside } = this.context;
     const { agent, client } = keep;
     const own = this.byAgent.get(agent)?.filter((other) => other.client === client) ?? [];
-    const offered = own.find(({ offer }) => offer !== undefined);
-    if (offered?.offer !== undefined) {
-      if (nowMs - offered.offer.madeAtMs < OFFER_ANSWER_MS || offered.rescinded === offered.offer) return;
+    const offered = own.find(({ offer }) => offer !== undefined)?.offer;
+    if (
+      offered !== undefined ||
+      (!client.isBuiltInScheduler && this.hasOffer(client.frameworkId, client.role.path, agent.id))
+    ) {
+      const mayBeLaunching = offered !== undefined && nowMs - offered.madeAtMs < OFFER_ANSWER_MS;
+      if (mayBeLaunching || keep.isRescinding) return;
       setAside.rescind(agent);
-      offered.rescinded = offered.offer;
+      keep.isRescinding = true;
       return;
     }
     if (!ledger.isOpen(client.slot)) {
@@ -181,10 +187,18 @@ export class Keeps {
     if (!resources.isEmpty) this.context.claims.onFreed(keep.agent, true);
   }
 
-  /** Tells claims what they cannot get on the agent. */
+  /** Tells claims what they cannot get on the agent, and runs which clients get their offer there from a keep. */
   #publish(agent: AgentState): void {
-    agent.kept = Resources.sum((this.byAgent.get(agent) ?? []).map(({ secured }) => secured));
+    const keeps = (this.byAgent.get(agent) ?? []).filter(({ secured }) => !secured.isEmpty);
+    agent.kept = Resources.sum(keeps.map(({ secured }) => secured));
+    const clients = keeps.map(({ client }) => client).filter(({ isBuiltInScheduler }) => !isBuiltInScheduler);
+    agent.keptFor = clients.length === 0 ? undefined : clients;
   }
+}
+
+export function mayKeepOn(agent: AgentState, client: FrameworkRoleClient): boolean {
+  const isUsable = agent.active && agent.whitelisted && !agent.overcommitted;
+  return isUsable && findAgentClientMismatch(agent, client) === undefined;
 }
 
 export function intersect(a: Resources, b: Resources): Resources {

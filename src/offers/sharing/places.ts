@@ -1,10 +1,11 @@
 /** Rule 1: the *place* of a task that has failed or was killed is kept for its replacement. */
-import type { AgentState } from '../allocator/allocator-state.js';
+import type { AgentState, FrameworkRoleClient } from '../allocator/allocator-state.js';
 import type { Ledger } from '../allocator/ledger.js';
 import { addScalars } from '../allocator/quantities.js';
 import { isClaimable } from '../claims/piece.js';
 import { Resources } from '../resources/resources.js';
 import { intersect, Keep, type Keeps } from './keeps.js';
+import type { Loss } from './losses.js';
 import { STANDARD_SCALARS, type Tenant } from './tenant.js';
 import type { SharedTask } from './types.js';
 
@@ -13,9 +14,11 @@ const MAX_REVIEWED = 1000;
 
 interface Place {
   readonly vacancy: Vacancy;
-  readonly name: string;
+  readonly loss: Loss;
   readonly resources: Resources;
   readonly untilMs: number;
+  /** Whether it counts as use. It does not once its agent has been deactivated. */
+  isCounted: boolean;
 }
 
 /** The places of one client on one agent. */
@@ -40,13 +43,14 @@ export class Places {
   constructor(
     private readonly ledger: Ledger,
     private readonly keeps: Keeps,
+    /** Called for a lost task that is not replaced yet, when its place no longer serves it. */
+    private readonly onUnplaced: (client: FrameworkRoleClient, loss: Loss) => void,
   ) {}
 
-  /** Keeps the task's place until `untilMs`, if that is defined. */
-  onTaskEnded(agent: AgentState, tenant: Tenant, task: SharedTask, untilMs: number | undefined): void {
+  /** Keeps the task's place until `kept.untilMs`, if that is defined. */
+  onTaskEnded(agent: AgentState, tenant: Tenant, task: SharedTask, kept?: Pick<Place, 'loss' | 'untilMs'>): void {
     let vacancy = this.#find(agent, tenant);
-    const client =
-      (vacancy ?? untilMs) === undefined ? undefined : this.ledger.findClient(task.frameworkId, tenant.role);
+    const client = (vacancy ?? kept) === undefined ? undefined : this.ledger.findClient(task.frameworkId, tenant.role);
     if (client === undefined) return;
     const resources = task.resources.unallocated().filter((entry) => isClaimable(client, entry));
     if (vacancy === undefined) {
@@ -55,31 +59,43 @@ export class Places {
       this.keeps.add(vacancy);
     }
     vacancy.room = vacancy.room.add(resources);
-    if (untilMs !== undefined) {
-      const place = { vacancy, name: task.name, resources, untilMs };
+    if (kept !== undefined) {
+      const place = { ...kept, vacancy, resources, isCounted: true };
       const names = this.#byName.get(tenant) ?? new Map<string, Set<Place>>();
       this.#byName.set(tenant, names.set(task.name, (names.get(task.name) ?? new Set<Place>()).add(place)));
       vacancy.places.add(place);
+      tenant.losses.placed.add(kept.loss);
       addScalars(tenant.vacated, this.ledger.names, resources, 1);
+      if (!agent.active) this.#abandon(place);
     }
     this.#update(vacancy);
   }
 
-  /** Ends the place that the task replaces: one of its name, preferably on its agent, or one of its size there. */
-  onTaskAdded(agent: AgentState, tenant: Tenant, { name, resources }: SharedTask): boolean {
+  /**
+   * Ends the place that the task replaces: one of its name, preferably on its agent, or one of its size there. Returns
+   * the lost task of that place, or of one that the task borrows.
+   */
+  onTaskAdded(agent: AgentState, tenant: Tenant, { name, resources }: SharedTask): Loss | undefined {
     const names = this.#byName.get(tenant);
-    if (names === undefined) return false;
+    if (names === undefined) return undefined;
     const here = this.#find(agent, tenant);
     const local = [...(here?.places ?? [])];
     const hasSize = (place: Place) =>
       STANDARD_SCALARS.every((scalar) => place.resources.scalarMilli(scalar) === resources.scalarMilli(scalar));
     const [named] = names.get(name) ?? [];
-    const place = local.find((one) => one.name === name) ?? named ?? local.find(hasSize);
+    const place = local.find((one) => one.loss.name === name) ?? named ?? local.find(hasSize);
     if (place !== undefined) this.#remove(place, place.vacancy !== here);
-    if (here === undefined || !this.#vacancies.has(here)) return place !== undefined;
-    here.room = here.room.subtract(resources.unallocated());
-    this.#update(here);
-    return place !== undefined;
+    if (here !== undefined && this.#vacancies.has(here)) {
+      here.room = here.room.subtract(resources.unallocated());
+      this.#update(here);
+    }
+    return (place ?? local.find(({ loss }) => tenant.losses.placed.has(loss)))?.loss;
+  }
+
+  /** Lets the agent's lost tasks be replaced elsewhere. Their places remain, in case it is activated again. */
+  onAgentDeactivated(agent: AgentState): void {
+    for (const keep of this.keeps.byAgent.get(agent) ?? [])
+      if (keep instanceof Vacancy) for (const place of keep.places) this.#abandon(place);
   }
 
   review(nowMs: number): void {
@@ -88,14 +104,14 @@ export class Places {
       if (left-- === 0) break;
       this.#vacancies.delete(vacancy);
       this.#vacancies.add(vacancy);
-      for (const place of vacancy.places) if (place.untilMs <= nowMs) this.#remove(place, true);
+      for (const place of vacancy.places) if (place.untilMs <= nowMs) this.#expire(place);
       this.keeps.touch(vacancy.agent);
     }
   }
 
   /** Ends all places of a keep. */
   drop(keep: Keep): void {
-    if (keep instanceof Vacancy) for (const place of keep.places) this.#remove(place, true);
+    if (keep instanceof Vacancy) for (const place of keep.places) this.#expire(place);
   }
 
   #find(agent: AgentState, tenant: Tenant): Vacancy | undefined {
@@ -104,14 +120,31 @@ export class Places {
       ?.find((keep): keep is Vacancy => keep instanceof Vacancy && keep.tenant === tenant);
   }
 
+  #expire(place: Place): void {
+    this.#abandon(place);
+    this.#remove(place, true);
+  }
+
+  #abandon(place: Place): void {
+    const { client, tenant } = place.vacancy;
+    this.#uncount(place);
+    if (tenant.losses.placed.delete(place.loss)) this.onUnplaced(client, place.loss);
+  }
+
+  #uncount(place: Place): void {
+    if (place.isCounted) addScalars(place.vacancy.tenant.vacated, this.ledger.names, place.resources, -1);
+    place.isCounted = false;
+  }
+
   #remove(place: Place, isUnused: boolean): void {
-    const { name, resources, vacancy } = place;
+    const { vacancy } = place;
+    const { name } = place.loss;
     const { tenant } = vacancy;
     const names = this.#byName.get(tenant);
     names?.get(name)?.delete(place);
     if (names?.get(name)?.size === 0) names.delete(name);
     if (names?.size === 0) this.#byName.delete(tenant);
-    addScalars(tenant.vacated, this.ledger.names, resources, -1);
+    this.#uncount(place);
     vacancy.places.delete(place);
     // Room that a borrower has used already must not be taken from the other places again.
     if (isUnused) vacancy.room = intersect(vacancy.room, vacancy.sumOfPlaces);

@@ -1,31 +1,37 @@
 /** Applies the rules of places.ts and turns.ts while batch work waits, and does not affect offers otherwise. */
+
+import { isBuiltInFrameworkId } from '../../wire/app-reservations.js';
 import type { AgentState, FrameworkRoleClient } from '../allocator/allocator-state.js';
 import { addScalars } from '../allocator/quantities.js';
 import { Resources } from '../resources/resources.js';
-import { KEEP_MS, REVIEW_MS, URGENT_REVIEW_MS } from '../timing.js';
+import { KEEP_MS, PRESUMED_LOSSES, REVIEW_MS } from '../timing.js';
+import { BatchAgents } from './batch-agents.js';
 import { type Keep, type KeepContext, Keeps } from './keeps.js';
+import type { Loss } from './losses.js';
 import { Places } from './places.js';
-import type { Tenants } from './tenant.js';
+import type { Tenant, Tenants } from './tenant.js';
 import { Turns } from './turns.js';
-import type { AllocatorSharing, SharedTask, TaskOutcome } from './types.js';
+import type { AllocatorSharing, LossCause, OfferLookup, SharedTask, SharingState, TaskOutcome } from './types.js';
 
 export class Sharing implements AllocatorSharing {
   readonly keeps: Keeps;
   readonly #places: Places;
   readonly #turns: Turns;
+  readonly #batch: BatchAgents;
   readonly #withRuns = new Set<FrameworkRoleClient>();
   #reviewedAtMs = Number.NEGATIVE_INFINITY;
   /** False if the last review has found no framework that could get a turn, and there has been no run since. */
   #mayNeedTurns = false;
-  #isReviewUrgent = false;
+  #nowMs = 0;
 
   constructor(
     private readonly context: KeepContext,
     private readonly tenants: Tenants,
   ) {
     this.keeps = new Keeps(context);
-    this.#places = new Places(context.ledger, this.keeps);
-    this.#turns = new Turns(context, this.keeps, tenants);
+    this.#batch = new BatchAgents(context.ledger, context.claims);
+    this.#places = new Places(context.ledger, this.keeps, (client, loss) => this.#lose(client, loss));
+    this.#turns = new Turns(context, this.keeps, tenants, this.#batch);
   }
 
   get needsRun(): boolean {
@@ -40,6 +46,48 @@ export class Sharing implements AllocatorSharing {
     if (this.context.claims.hasClaims()) return true;
     for (const { active } of this.#withRuns) if (active) return true;
     return false;
+  }
+
+  findOffersWith(lookup: OfferLookup): void {
+    this.keeps.hasOffer = lookup;
+  }
+
+  describe(frameworkId: string, nowMs: number): readonly SharingState[] {
+    const keeps = [...this.keeps.byAgent.values()].flat();
+    return this.#clientsOf(frameworkId).map((client) => {
+      const role = client.role.path;
+      const tenant = this.tenants.of(frameworkId, role);
+      tenant.losses.forgetOld(nowMs);
+      const { placed, unplaced } = tenant.losses;
+      const lost = [...unplaced, ...placed].flatMap((loss) => {
+        const { atMs, cause, ...task } = loss;
+        return cause === 'unknown' ? [] : { ...task, cause, ageMs: nowMs - atMs, hasPlace: placed.has(loss) };
+      });
+      const kept = keeps
+        .filter((keep) => keep.client === client && this.keeps.isEnforced)
+        .map(({ agent, kind, offer, secured }) => ({
+          agentId: agent.id,
+          kind,
+          secured,
+          isOffered: offer !== undefined,
+        }));
+      const usedShare = tenant.usedShare(Resources.empty);
+      return {
+        role,
+        isBatchWaiting: this.#isBatchWaiting,
+        usedShare,
+        lost,
+        kept,
+        ...this.#turns.describe(client, nowMs),
+      };
+    });
+  }
+
+  onRecovered(frameworkId: string, nowMs: number): void {
+    this.#nowMs = nowMs;
+    const presumed = { name: '', agentId: '', cause: 'unknown', resources: Resources.empty, atMs: nowMs } as const;
+    for (const client of isBuiltInFrameworkId(frameworkId) ? [] : this.#clientsOf(frameworkId))
+      for (let count = 0; count < PRESUMED_LOSSES; count++) this.#lose(client, { ...presumed });
   }
 
   setHasRuns(frameworkId: string, role: string, hasRuns: boolean): void {
@@ -58,7 +106,7 @@ export class Sharing implements AllocatorSharing {
   turnOn(agentId: string): Resources {
     const agent = this.context.ledger.agentOfId.get(agentId);
     const keeps = agent && this.keeps.byAgent.get(agent);
-    return keeps?.find(({ kind }) => kind === 'turn')?.secured ?? Resources.empty;
+    return keeps?.find(({ kind }) => kind !== 'place')?.secured ?? Resources.empty;
   }
 
   onTaskAdded(task: SharedTask, nowMs: number): void {
@@ -67,46 +115,74 @@ export class Sharing implements AllocatorSharing {
     const tenant = this.tenants.of(task.frameworkId, role);
     tenant.noteSize(task.resources);
     if (task.isService !== true) tenant.batchTasks++;
-    const agent = this.keeps.byAgent.size === 0 ? undefined : this.context.ledger.agentOfId.get(task.agentId);
-    if (agent === undefined) return;
     // The built-in scheduler keeps its runs out of the places of its apps, so they neither use nor borrow one.
-    const isRun = task.isService !== true && this.context.ledger.findClient(task.frameworkId, role)?.isBuiltInScheduler;
-    const isReplacement = isRun !== true && this.#places.onTaskAdded(agent, tenant, task);
-    const kind = task.isService === true ? 'service' : 'other';
-    this.#turns.onTaskAdded(agent, tenant, isReplacement ? 'replacement' : kind, nowMs);
+    if (isRun(task)) {
+      this.#batch.countRun(task.agentId, task.resources, 1);
+      return;
+    }
+    const agent = this.keeps.byAgent.size === 0 ? undefined : this.context.ledger.agentOfId.get(task.agentId);
+    const placed = agent && this.#places.onTaskAdded(agent, tenant, task);
+    const turn = agent && this.#turns.onTaskAdded(agent, tenant);
+    const isReplacement = tenant.losses.replace(placed, turn !== undefined);
+    if (turn?.isAboveShare === true && !isReplacement) tenant.takeExtra(task.isService ? 'service' : 'other', nowMs);
   }
 
   onTaskEnded(task: SharedTask, { outcome, ranMs }: { outcome: TaskOutcome; ranMs: number }, nowMs: number): void {
-    const { agentOfId, frameworks } = this.context.ledger;
-    const agent = agentOfId.get(task.agentId);
-    const framework = frameworks.get(task.frameworkId);
-    const role = task.resources.allocationRole;
+    const { ledger } = this.context;
+    const { agentId, frameworkId, name, resources } = task;
+    const role = resources.allocationRole;
+    this.#nowMs = nowMs;
+    if (role !== undefined && isRun(task)) this.#batch.countRun(agentId, resources, -1);
+    const framework = ledger.frameworks.get(frameworkId);
     if (role === undefined || framework === undefined) return;
-    const tenant = this.tenants.of(task.frameworkId, role);
+    const tenant = this.tenants.of(frameworkId, role);
+    const agent = ledger.agentOfId.get(agentId);
     if (task.isService !== true) tenant.batchTasks--;
-    tenant.onTaskEnded(task.resources, nowMs);
-    // A task that has no place, or loses it with its agent, shows demand as REVIVE does.
-    const client = outcome === 'removed' ? this.context.ledger.findClient(task.frameworkId, role) : undefined;
-    if (client !== undefined) this.#turns.wake(client);
-    if (agent === undefined) return;
-    if (outcome === 'finished') {
-      framework.longestFinishedMs = Math.max(framework.longestFinishedMs, ranMs);
-      if (this.#isShared && this.keeps.isEnforced) this.#turns.onTaskFinished(agent, ranMs, nowMs);
-      // A claim would otherwise take the resources before the framework's turn starts.
-      if (this.keeps.isEnforced && this.#turns.isDue(this.context.ledger.findClient(task.frameworkId, role), nowMs))
-        this.#isReviewUrgent = true;
+    if (outcome === 'finished') framework.longestFinishedMs = Math.max(framework.longestFinishedMs, ranMs);
+    if (outcome === 'finished' && agent !== undefined && this.#isShared && this.keeps.isEnforced) {
+      this.#batch.onTaskFinished(agent, ranMs, nowMs);
+      this.#turns.onTaskFinished(agent);
     }
+    const cause = this.#findLossCause(task, tenant, outcome, ranMs);
+    const client = framework.roles.has(role) ? ledger.findClient(frameworkId, role) : undefined;
+    const loss = client && cause && { name, agentId, cause, resources: resources.unallocated(), atMs: nowMs };
+    const hasPlace = agent !== undefined && loss !== undefined && (outcome === 'failed' || outcome === 'killed');
+    if (agent !== undefined)
+      this.#places.onTaskEnded(agent, tenant, task, hasPlace ? { loss, untilMs: nowMs + KEEP_MS[outcome] } : undefined);
+    if (client === undefined) return;
+    if (hasPlace) this.#turns.onLoss(client, nowMs);
+    else if (loss !== undefined) this.#lose(client, loss);
+    this.#turns.onEvidence(client, outcome === 'preempted' ? undefined : agent);
+  }
+
+  /** Returns why a task that has ended counts as lost. A task that does not may give an extra task back. */
+  #findLossCause(task: SharedTask, tenant: Tenant, outcome: TaskOutcome, ranMs: number): LossCause | undefined {
+    if (outcome === 'failed') return this.context.ledger.agentOfId.get(task.agentId)?.active ? 'failed' : 'removed';
+    if (outcome === 'removed' && !isRun(task)) return 'removed';
     // Batch work may arrive during a backoff. A kill has none, and must not delay the work that it makes room for.
-    const isKept = outcome === 'failed' || (outcome === 'killed' && this.#isBatchWaiting);
-    const untilMs = isKept && framework.roles.has(role) ? nowMs + KEEP_MS[outcome] : undefined;
-    this.#places.onTaskEnded(agent, tenant, task, untilMs);
+    if (outcome === 'killed' && this.#isBatchWaiting) return 'killed';
+    const isUnusual = outcome === 'finished' && !isRun(task) && !tenant.losses.noteFinish(ranMs, this.#nowMs);
+    const isGivenBack = tenant.giveBack(ranMs, this.#nowMs);
+    return isUnusual && !isGivenBack && this.#isBatchWaiting ? 'finished' : undefined;
+  }
+
+  #lose(client: FrameworkRoleClient, loss: Loss): void {
+    const tenant = this.tenants.of(client.frameworkId, client.role.path);
+    tenant.losses.forgetOld(this.#nowMs);
+    tenant.lose(loss, this.#nowMs);
+    this.#turns.onLoss(client, this.#nowMs);
   }
 
   // Events in the allocator.
 
   onRevived(client: FrameworkRoleClient): void {
-    this.#turns.wake(client);
+    this.#turns.onEvidence(client);
     this.keeps.onRevived(client);
+  }
+
+  onAgentDeactivated(agent: AgentState): void {
+    this.#places.onAgentDeactivated(agent);
+    this.keeps.touch(agent);
   }
 
   /** Ends what is kept for the framework in the roles that it no longer has. Call this before its clients are removed. */
@@ -119,10 +195,7 @@ export class Sharing implements AllocatorSharing {
   }
 
   onAgentRemoved(agent: AgentState): void {
-    for (const keep of this.keeps.byAgent.get(agent) ?? []) {
-      if (keep.kind === 'place') this.#turns.wake(keep.client);
-      this.#drop(keep);
-    }
+    for (const keep of this.keeps.byAgent.get(agent) ?? []) this.#drop(keep);
   }
 
   /** Frees what claims and keeps hold on the agent until the next slice, so that the ledger can change it. */
@@ -143,19 +216,31 @@ export class Sharing implements AllocatorSharing {
   /** Holds what is kept. Call this before each slice of claims or of a run. Returns whether that may have changed. */
   fill(nowMs: number): boolean {
     this.keeps.enforce(this.#isBatchWaiting);
-    if (nowMs - this.#reviewedAtMs < (this.#isReviewUrgent ? URGENT_REVIEW_MS : REVIEW_MS))
-      this.#mayNeedTurns ||= nowMs > this.#reviewedAtMs;
+    this.#nowMs = nowMs;
+    this.#turns.respond(nowMs);
+    if (nowMs - this.#reviewedAtMs < REVIEW_MS) this.#mayNeedTurns ||= nowMs > this.#reviewedAtMs;
     else {
       this.#reviewedAtMs = nowMs;
-      this.#isReviewUrgent = false;
       this.#places.review(nowMs);
-      this.#mayNeedTurns = this.#turns.review(nowMs);
+      this.#mayNeedTurns = this.#turns.review();
     }
     return this.keeps.fill();
+  }
+
+  #clientsOf(frameworkId: string): FrameworkRoleClient[] {
+    const { ledger } = this.context;
+    return [...(ledger.frameworks.get(frameworkId)?.roles ?? [])].flatMap(
+      (role) => ledger.findClient(frameworkId, role) ?? [],
+    );
   }
 
   #drop(keep: Keep): void {
     this.#places.drop(keep);
     this.#turns.drop(keep);
   }
+}
+
+/** Whether the task is one of the built-in scheduler's batch runs. */
+function isRun({ frameworkId, isService }: SharedTask): boolean {
+  return isService !== true && isBuiltInFrameworkId(frameworkId);
 }

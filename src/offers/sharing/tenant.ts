@@ -1,10 +1,12 @@
 /** What the tasks of a framework use in one role. Unlike the shares of DRF, this leaves out offers. */
 
+import { backoffMs } from '../../base/backoff.js';
 import type { Ledger } from '../allocator/ledger.js';
 import { Quantities } from '../allocator/quantities.js';
 import { STANDARD_RESOURCE_NAMES, STANDARD_SCALAR_COUNT } from '../resources/resource-kind.js';
 import type { Resources } from '../resources/resources.js';
-import { FORGIVEN_MS, RECENT_MS, REST_FACTOR } from '../timing.js';
+import { FORGIVEN_MS, GANG_REST_FACTOR } from '../timing.js';
+import { type Loss, Losses } from './losses.js';
 
 /** The tolerance for rounding errors when shares are compared. */
 export const EPSILON = 1e-9;
@@ -16,17 +18,21 @@ export function longestTaskMs({ frameworks }: Ledger, frameworkId: string): numb
   return 2 * (frameworks.get(frameworkId)?.longestFinishedMs ?? 0);
 }
 
-/** A task that was started above the fair share. */
+/** The tasks that were started above the fair share, and not for lost ones. */
 interface Extra {
-  /** The use before it. */
-  readonly share: number;
+  /** How many have not been given back. One offer may have room for several. */
+  tasks: number;
+  readonly kind: 'service' | 'gang' | 'other';
   readonly atMs: number;
   readonly forgivenAtMs: number;
   /** The number of earlier ones that were not given back. */
   readonly kept: number;
-  /** When the next may start, if this one has been given back. */
-  nextAtMs?: number;
+  /** When the next may start. */
+  nextAtMs: number;
 }
+
+/** The tolerance for comparing a task's age, which follows the wall clock, with monotonic times. */
+const CLOCK_TOLERANCE_MS = 1000;
 
 export class Tenant {
   readonly used = new Quantities();
@@ -36,8 +42,8 @@ export class Tenant {
   readonly largest = new Quantities();
   /** The number of tasks that are not known to be services. */
   batchTasks = 0;
+  readonly losses = new Losses();
   #extra: Extra | undefined;
-  #recent = { share: 0, atMs: Number.NEGATIVE_INFINITY };
 
   constructor(
     private readonly ledger: Ledger,
@@ -56,11 +62,6 @@ export class Tenant {
     return this.ledger.dominantShare((index) => this.used.get(index) - leaving.scalarMilli(names[index] ?? ''));
   }
 
-  /** The sum of the share and its moving average. The average lets two tenants alternate on room for one task. */
-  get load(): number {
-    return this.share + this.#recent.share;
-  }
-
   get longestTaskMs(): number {
     return longestTaskMs(this.ledger, this.frameworkId);
   }
@@ -72,11 +73,6 @@ export class Tenant {
     return share <= ledger.dominantShare((index) => this.largest.get(index));
   }
 
-  sampleShare(nowMs: number): void {
-    const weight = Math.exp((this.#recent.atMs - nowMs) / RECENT_MS);
-    this.#recent = { share: weight * this.#recent.share + (1 - weight) * this.share, atMs: nowMs };
-  }
-
   noteSize(resources: Resources): void {
     for (let index = 0; index < STANDARD_SCALAR_COUNT; index++) {
       const milli = resources.scalarMilli(STANDARD_SCALARS[index] ?? '');
@@ -84,27 +80,56 @@ export class Tenant {
     }
   }
 
-  /** Whether the framework may start one task above its fair share, as an update does that stops nothing first. */
-  mayTakeExtra(nowMs: number): boolean {
-    if (this.#extra === undefined) return true;
-    const { forgivenAtMs, nextAtMs = Infinity, share } = this.#extra;
-    return nowMs >= forgivenAtMs || (nowMs >= nextAtMs && this.share <= share + EPSILON);
+  /** When the framework may start one task above its fair share, as an update does that stops nothing first. */
+  get nextExtraAtMs(): number {
+    return this.#extra?.nextAtMs ?? Number.NEGATIVE_INFINITY;
   }
 
-  /** Call this before the task is counted as used. */
-  takeExtra(isService: boolean, nowMs: number): void {
+  /** Whether a replacement may be larger than its place. It may not while the framework has more than one extra task. */
+  mayReplace(nowMs: number): boolean {
+    return this.#countExtra(nowMs) <= 1;
+  }
+
+  takeExtra(kind: Extra['kind'], nowMs: number): void {
     const last = this.#extra;
+    if (last !== undefined && this.#countExtra(nowMs) > 0) {
+      last.tasks++;
+      return;
+    }
     const isRecent = last !== undefined && nowMs - last.forgivenAtMs < FORGIVEN_MS.max;
-    const kept = isRecent ? last.kept + Number(last.nextAtMs === undefined) : 0;
-    const waitMs = Math.min(FORGIVEN_MS.max, isService ? FORGIVEN_MS.min * 2 ** kept : Infinity);
-    this.#extra = { share: this.share, atMs: nowMs, forgivenAtMs: nowMs + waitMs, kept };
+    const kept = isRecent ? last.kept + Number(last.tasks > 0) : 0;
+    const forgivenAtMs =
+      nowMs + (kind === 'service' ? backoffMs(FORGIVEN_MS.min, FORGIVEN_MS.max, kept) : FORGIVEN_MS.max);
+    this.#extra = { tasks: 1, kind, atMs: nowMs, forgivenAtMs, kept, nextAtMs: forgivenAtMs };
   }
 
-  /** Notes whether a task that has ended gives the extra one back. `leaving` is still counted as used. */
-  onTaskEnded(leaving: Resources, nowMs: number): void {
+  /**
+   * Records a lost task that has no place, or has lost that too. A killed one gives an extra task back instead, as at the
+   * end of an update. So does any while the framework has more than one, so that failing on purpose gains it nothing.
+   */
+  lose(loss: Loss, nowMs: number): void {
+    if (this.#countExtra(nowMs) > (loss.cause === 'killed' ? 0 : 1)) this.#giveBack(nowMs);
+    else this.losses.unplaced.add(loss);
+  }
+
+  /** Returns whether a task that is not replaced gives an extra one back. An older task does not, or a stream would never shrink. */
+  giveBack(ranMs: number, nowMs: number): boolean {
     const extra = this.#extra;
-    if (extra === undefined || extra.nextAtMs !== undefined) return;
-    if (this.usedShare(leaving) <= extra.share + EPSILON) extra.nextAtMs = nowMs + REST_FACTOR * (nowMs - extra.atMs);
+    if (extra === undefined || extra.kind === 'service' || this.#countExtra(nowMs) === 0) return false;
+    const isOlder = ranMs > nowMs - extra.atMs + CLOCK_TOLERANCE_MS;
+    if (!isOlder) this.#giveBack(nowMs);
+    return !isOlder;
+  }
+
+  #giveBack(nowMs: number): void {
+    const extra = this.#extra;
+    if (extra === undefined || --extra.tasks > 0) return;
+    const restMs = extra.kind === 'gang' ? GANG_REST_FACTOR * (nowMs - extra.atMs) : 0;
+    extra.nextAtMs = Math.min(extra.forgivenAtMs, nowMs + restMs);
+  }
+
+  #countExtra(nowMs: number): number {
+    return this.#extra !== undefined && nowMs < this.#extra.forgivenAtMs ? this.#extra.tasks : 0;
   }
 }
 

@@ -12,12 +12,57 @@ export interface SharedTask {
   readonly resources: Resources;
 }
 
-/** `killed` is by the task's own framework. A task that is `removed` by preemption or with its agent has no place. */
-export type TaskOutcome = 'failed' | 'killed' | 'finished' | 'removed';
+/** `killed` is by the task's own framework. A task that is `preempted`, or `removed` with its agent, has no place. */
+export type TaskOutcome = 'failed' | 'killed' | 'finished' | 'removed' | 'preempted';
+
+/** `removed` includes drains. A new leader presumes `unknown` losses, because it has no record of earlier ones. */
+export type LossCause = Exclude<TaskOutcome, 'preempted'> | 'unknown';
+
+/** Whether a framework has an outstanding offer in the role on the agent. */
+export type OfferLookup = (frameworkId: string, role: string, agentId: string) => boolean;
+
+export interface TurnState {
+  readonly fairShare: number;
+  /** Whether the framework has its fair share, and no guarantee has room for another of its tasks. */
+  readonly isAboveShare: boolean;
+  /** The earliest start of the next turn if the framework wants offers. Undefined while it has a turn. */
+  readonly nextTurnInMs: number | undefined;
+}
+
+/** What the rules of sharing mean for a framework in one role. Shares are dominant shares. */
+export interface SharingState extends TurnState {
+  readonly role: string;
+  /** Nothing is kept unless this is true. */
+  readonly isBatchWaiting: boolean;
+  /** The share of its tasks and executors. */
+  readonly usedShare: number;
+  /** The lost tasks that are not replaced yet, without the presumed ones. Their resources are untagged. */
+  readonly lost: readonly {
+    readonly name: string;
+    readonly agentId: string;
+    readonly cause: Exclude<LossCause, 'unknown'>;
+    readonly resources: Resources;
+    readonly ageMs: number;
+    readonly hasPlace: boolean;
+  }[];
+  /** Its places and turns. A `replacement` is a turn for a lost task. `secured` includes what is on offer. */
+  readonly kept: readonly {
+    readonly agentId: string;
+    readonly kind: 'place' | 'replacement' | 'turn';
+    readonly secured: Resources;
+    readonly isOffered: boolean;
+  }[];
+}
 
 export interface AllocatorSharing {
   /** Whether the caller must start another run within a second. That run needs no agents. */
   readonly needsRun: boolean;
+  /** Sets how the allocator finds a framework's offer, which it rescinds before it makes another one from a keep. */
+  findOffersWith(lookup: OfferLookup): void;
+  /** Returns the state of each of the framework's roles. This takes time linear in the number of keeps. */
+  describe(frameworkId: string, nowMs: number): readonly SharingState[];
+  /** Records the first subscription of a framework that an earlier leader has served. */
+  onRecovered(frameworkId: string, nowMs: number): void;
   /** Records whether batch runs wait for the framework's offers in the role. */
   setHasRuns(frameworkId: string, role: string, hasRuns: boolean): void;
   /** Records that the framework's tasks or executors have taken (1) or released (-1) role-tagged resources. */

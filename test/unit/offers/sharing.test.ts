@@ -120,7 +120,7 @@ describe('the place of a task', () => {
     cluster.claim(QUEUE, 'cpus:4');
     expect(lines(cluster.run(SECOND))).toEqual([expect.stringContaining('shop')]);
     cluster.allocator.claims.pin(QUEUE, new Map([['a', 1]]), res('cpus:2').allocatedTo('ml'));
-    for (const _victim of [1, 2]) cluster.end(QUEUE, 'removed');
+    for (const _victim of [1, 2]) cluster.end(QUEUE, 'preempted');
     expect(cluster.run(SECOND)).toMatchObject([{ claim: 'ready' }]);
   });
 
@@ -179,15 +179,18 @@ describe('turns beside an array', () => {
   it.each([
     ['removed', 2],
     ['failed', 2],
-    ['finished', 0],
-  ] as const)('resume during a rest if an agent is lost whose task was %s: %i cpus', (outcome, cpus) => {
+    ['finished', 2],
+    [undefined, 0],
+  ] as const)('resume during a rest if a task on a lost agent was %s: %i cpus', (outcome, cpus) => {
     const cluster = new Cluster(0);
     cluster.allocator.addAgent(agent('lost', 'cpus:1'));
     const task = cluster.start(SHOP, 'lost', 'cpus:1');
     // The first turn begins after 20 s, and ends unused.
     cluster.play(35, () => 0);
-    cluster.finish(task, outcome);
-    cluster.allocator.removeAgent('lost');
+    if (outcome !== undefined) {
+      cluster.finish(task, outcome);
+      cluster.allocator.removeAgent('lost');
+    }
     cluster.play(16, (offered) => (offered >= 2 && cluster.cpusOf(SHOP) === offered ? 2 : 0));
     expect(sumOf([...cluster.tasks].filter((one) => isOf(SHOP, one))).scalar('cpus')).toBe(cpus);
   });

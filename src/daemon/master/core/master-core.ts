@@ -32,6 +32,7 @@ import { handleMalformedCall } from './schedulers/refuse-call.js';
 import { handleSchedulerBacklog, handleSchedulerClosed, handleSubscribe } from './schedulers/subscribe.js';
 import { Context } from './step/context.js';
 import { schedulePrivatePortUpdates } from './tasks/private-ports.js';
+import { hasOffer } from './tasks/sharing.js';
 import {
   handleWatch,
   handleWatchBacklog,
@@ -69,6 +70,7 @@ class MasterSteps implements MasterCore {
 
   constructor(options: MasterCoreOptions) {
     this.#context = new Context(options);
+    this.#context.allocator.sharing.findOffersWith((...pair) => hasOffer(this.#context, ...pair));
     this.#stepBudget = options.stepBudget ?? DEFAULT_WORK_UNITS_PER_STEP;
     this.view = createMasterView(this.#context, options);
   }

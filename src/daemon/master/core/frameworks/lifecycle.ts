@@ -70,6 +70,7 @@ export function reconnectFramework(
   context.timers.cancel(framework.failoverTimer);
   framework.failoverTimer = undefined;
   framework.removalAtUnixMs = undefined;
+  const wasRecovered = framework.recovered;
   framework.recovered = false;
   framework.backPressured = false;
   framework.reregisteredAtUnixMs = context.now.unixMs;
@@ -78,6 +79,7 @@ export function reconnectFramework(
   applySettings(context, framework, settings);
   context.allocator.setBackPressure(framework.id, false);
   context.allocator.activateFramework(framework.id);
+  if (wasRecovered) context.allocator.sharing.onRecovered(framework.id, context.now.monotonicMs);
   sendSubscribed(context, framework);
   publishChange(context, { type: 'framework-updated', framework, before, reason: 'RESUBSCRIBED' });
   context.work.add(broadcast(context, framework));

@@ -13,6 +13,11 @@ export function isMarkedLongRunning({ config }: Context, { id, info }: Framework
   return marked !== undefined && (marked.includes(info.name) || marked.includes(id)) && !isBuiltInFrameworkId(id);
 }
 
+export function hasOffer({ state }: Context, frameworkId: string, role: string, agentId: string): boolean {
+  const offers = state.agents.get(agentId)?.offers.values() ?? [];
+  return [...offers].some((offer) => offer.frameworkId === frameworkId && offer.role === role);
+}
+
 export function reportTaskAdded(context: Context, task: TaskRecord): void {
   const { allocator, now } = context;
   allocator.sharing.onTaskAdded(describe(context, task, resourcesOfLaunch(context, task)), now.monotonicMs);
@@ -50,7 +55,8 @@ function describe({ state }: Context, task: TaskRecord, resources = task.resourc
 
 function outcomeOf({ state }: Context, task: TaskRecord): TaskOutcome {
   const { killedByFramework, longRunning, terminating } = state.preemption;
-  if (!task.isTerminal || terminating.has(task)) return 'removed';
+  if (terminating.has(task)) return 'preempted';
+  if (!task.isTerminal) return 'removed';
   if (longRunning.get(task.agentId)?.has(task) !== true) {
     if (task.state === 'TASK_FINISHED' || isBuiltInFrameworkId(task.frameworkId)) return 'finished';
     // `task launch` never replaces its task.

@@ -1,0 +1,67 @@
+/** Counts the tasks that a framework has lost and not replaced yet. It may replace them even above its fair share. */
+import type { Resources } from '../resources/resources.js';
+import { LOSS_MS, USUAL_FINISH } from '../timing.js';
+import type { LossCause } from './types.js';
+
+export interface Loss {
+  readonly name: string;
+  readonly agentId: string;
+  readonly cause: LossCause;
+  /** The untagged resources that the task had, with those of its executor. */
+  readonly resources: Resources;
+  readonly atMs: number;
+}
+
+export class Losses {
+  /** The losses whose places are kept, and the others. Both have the earliest addition first. */
+  readonly placed = new Set<Loss>();
+  readonly unplaced = new Set<Loss>();
+  /** The latest tasks that have finished. */
+  readonly #finished: { readonly atMs: number; readonly ranMs: number }[] = [];
+
+  get count(): number {
+    return this.placed.size + this.unplaced.size;
+  }
+
+  /** Whether a task is known to be lost. One that has finished, or that a new leader presumes, may not be. */
+  get isCertain(): boolean {
+    return this.placed.size > 0 || this.#hasUnplaced('failed', 'removed', 'killed');
+  }
+
+  /** Whether a task without a place is missing although its framework did not end it. */
+  get hasOutage(): boolean {
+    return this.#hasUnplaced('failed', 'removed');
+  }
+
+  /**
+   * Counts a new task as the replacement of a lost one, and returns whether there was one. `placed` is the loss whose
+   * place the task uses. A turn on another agent is not for a task whose place is still kept, which could start as well.
+   */
+  replace(placed: Loss | undefined, isInTurn: boolean): boolean {
+    if (placed !== undefined && this.placed.delete(placed)) return true;
+    for (const loss of this.unplaced) if (isInTurn || loss.cause !== 'unknown') return this.unplaced.delete(loss);
+    const [oldest] = isInTurn ? [] : this.placed;
+    return oldest !== undefined && this.placed.delete(oldest);
+  }
+
+  forgetOld(nowMs: number): void {
+    for (const loss of this.unplaced) {
+      if (nowMs - loss.atMs < LOSS_MS[loss.cause === 'unknown' ? 'unknown' : 'known']) break;
+      this.unplaced.delete(loss);
+    }
+  }
+
+  /** Records a task that has finished. Returns false if it ran long and few like it have, as with a service that exits with status 0. */
+  noteFinish(ranMs: number, nowMs: number): boolean {
+    const { belowMs, count, ratio, remembered, withinMs } = USUAL_FINISH;
+    let similar = 0;
+    for (const other of this.#finished) if (nowMs - other.atMs < withinMs && other.ranMs * ratio >= ranMs) similar++;
+    if (this.#finished.push({ atMs: nowMs, ranMs }) > remembered) this.#finished.shift();
+    return ranMs < belowMs || similar >= count;
+  }
+
+  #hasUnplaced(...causes: readonly LossCause[]): boolean {
+    for (const { cause } of this.unplaced) if (causes.includes(cause)) return true;
+    return false;
+  }
+}
