@@ -101,6 +101,11 @@ describe('a Dask cluster', { timeout: TIMEOUT_MS }, () => {
     await expectNothingLeft();
   });
 
+  test('keeps the other TLS connections of the scheduler and of a worker after a peer has died', async () => {
+    await start('dead_peer');
+    await expectNothingLeft();
+  });
+
   test('reports invalid settings, a missing image and the stderr of a worker that cannot start', async () => {
     await start('cannot_start');
     await expectNothingLeft();

@@ -3,9 +3,13 @@
 import asyncio
 import json
 import os
+import select
+import socket
 import sys
 import time
 from collections.abc import Callable
+from contextlib import suppress
+from itertools import product
 from typing import Any
 from unittest import TestCase
 
@@ -13,6 +17,8 @@ import dask.config
 from dask.bag.core import from_sequence
 from dask_mesoctl import MesoctlCluster
 from distributed import Client, Event, Queue
+from distributed.comm.core import connect, listen
+from distributed.security import Security
 
 import mesoctl
 
@@ -111,6 +117,54 @@ def scaling() -> None:
         check.assertEqual(client.submit(abs, -1).result(TIMEOUT), 1)
         mesoctl.connect().api.delete_job(cluster.name)
         check.assertRaises(mesoctl.MesoctlError, client.submit(hold, 0).result, TIMEOUT)
+
+
+async def errors_after_dead_peer(security: Security, role: str) -> list[str]:
+    """Use a connection whose peer has closed it, and then read from an idle one. Return the errors of those reads."""
+    accepted = asyncio.Queue[Any]()
+    async with listen("tls://127.0.0.1:0", accepted.put, **security.get_listen_args(role)) as listener:
+
+        async def open_pair() -> list[Any]:
+            return [await connect(listener.contact_address, **security.get_connection_args(role)), await accepted.get()]
+
+        errors = []
+        for end, (method, argument) in product((0, 1), [("send", b"x"), ("recv", 1)]):
+            idle, broken = await open_pair(), await open_pair()
+            # Nothing below yields to the event loop, which would notice the EOF or use another connection first.
+            survivor = broken[end].stream.socket
+            broken[1 - end].abort()
+            wait_for_event(survivor, select.POLLRDHUP)
+            survivor.send(b"x")  # This succeeds, and the peer's kernel answers with a reset.
+            wait_for_event(survivor, select.POLLHUP)
+            with suppress(OSError):
+                getattr(survivor, method)(argument)
+            try:
+                idle[end].stream.socket.recv(1)
+            except OSError as error:
+                errors.append(type(error).__name__)
+            for comm in (*idle, *broken):
+                comm.abort()
+        return errors
+
+
+def wait_for_event(connection: socket.socket, event: int) -> None:
+    poller = select.poll()
+    poller.register(connection, event)
+    assert poller.poll(TIMEOUT * 1000), "timed out"
+
+
+def dead_peer() -> None:
+    async def on_scheduler(dask_scheduler: Any) -> list[str]:
+        return await errors_after_dead_peer(dask_scheduler.security, "scheduler")
+
+    async def on_worker(dask_worker: Any) -> list[str]:
+        return await errors_after_dead_peer(dask_worker.security, "worker")
+
+    with MesoctlCluster(1, **SETTINGS) as cluster, Client(cluster) as client:
+        client.wait_for_workers(1, TIMEOUT)
+        errors = [client.run_on_scheduler(on_scheduler), *client.run(on_worker).values()]
+        # This error only means that no data has arrived. Any other makes Dask close the connection.
+        check.assertEqual(errors, [["SSLWantReadError"] * 4] * 2)
 
 
 def bounds() -> None:

@@ -15,7 +15,6 @@ from distributed.deploy.cluster import Cluster
 from distributed.deploy.spec import ProcessInterface, SpecCluster
 from distributed.exceptions import WorkerStartTimeoutError
 from distributed.scheduler import Scheduler
-from distributed.security import Security
 from distributed.utils import Deadline, get_ip
 from tornado.ioloop import PeriodicCallback
 
@@ -23,6 +22,7 @@ import mesoctl
 
 from .definition import define_job, with_defaults, worker_limits
 from .session import Session
+from .worker import IsolatedSecurity
 
 
 class MesoctlCluster(SpecCluster):
@@ -55,7 +55,7 @@ class MesoctlCluster(SpecCluster):
         master = client.call({"type": "GET_MASTER"})["get_master"]["master_info"]["address"]["ip"]
         if ip_address(master).is_loopback and "image" not in keys:
             keys.setdefault("user", getpass.getuser())  # The default user may not be able to read sys.prefix.
-        security = Security.temporary()
+        security = IsolatedSecurity.temporary()
         # The dashboard has no authentication.
         options = {"port": 0, "dashboard_address": "127.0.0.1:8787", **(scheduler_options or {}), "security": security}
         if not options["dashboard_address"]:

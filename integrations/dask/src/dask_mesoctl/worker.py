@@ -4,6 +4,8 @@ import asyncio
 import json
 import os
 import signal
+import ssl
+from collections.abc import Callable
 from contextlib import suppress
 from typing import Any
 
@@ -11,6 +13,50 @@ from distributed.comm.addressing import get_address_host, unparse_host_port
 from distributed.security import Security
 from distributed.utils import get_ip
 from distributed.worker import Worker
+
+
+def _clearing_errors(operation: Callable[..., Any]) -> Callable[..., Any]:
+    """Wrap a TLS operation so that it empties OpenSSL's error queue if a system call fails."""
+
+    def wrapper(*args: Any, **options: Any) -> Any:
+        try:
+            return operation(*args, **options)
+        except ssl.SSLError:
+            raise  # Python has emptied the queue.
+        except OSError:
+            # Python does not expose ERR_clear_error, but calls it when it rejects a cipher list.
+            with suppress(ssl.SSLError):
+                ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT).set_ciphers("")
+            raise
+
+    return wrapper
+
+
+class _IsolatedSocket(ssl.SSLSocket):
+    send = _clearing_errors(ssl.SSLSocket.send)
+    # These also write: OpenSSL sends an alert after an unexpected EOF. `recv` and `recv_into` call `read`.
+    read = _clearing_errors(ssl.SSLSocket.read)
+    do_handshake = _clearing_errors(ssl.SSLSocket.do_handshake)
+
+
+class IsolatedSecurity(Security):
+    """TLS settings with which a dead peer affects only its own connection. The scheduler and clients use them too.
+
+    Python leaves the error of a write to a dead peer in OpenSSL's error queue, which belongs to the thread. The next
+    read that has to wait then raises that error on a healthy connection. See CPython issue 148594.
+    """
+
+    def get_connection_args(self, role: str) -> dict[str, Any]:
+        return _with_isolated_sockets(super().get_connection_args(role))
+
+    def get_listen_args(self, role: str) -> dict[str, Any]:
+        return _with_isolated_sockets(super().get_listen_args(role))
+
+
+def _with_isolated_sockets(args: dict[str, Any]) -> dict[str, Any]:
+    if context := args["ssl_context"]:  # A role without a certificate has no context.
+        context.sslsocket_class = _IsolatedSocket
+    return args
 
 
 class RunWorker(Worker):
@@ -34,7 +80,7 @@ async def main() -> None:
     options = defaults | json.loads(os.environ["MESOCTL_DASK_OPTIONS"])
     if "interface" not in options:
         options.setdefault("host", unparse_host_port(get_ip(get_address_host(scheduler))))
-    security = Security(require_encryption=True, tls_ca_file=pem, tls_worker_cert=pem)
+    security = IsolatedSecurity(require_encryption=True, tls_ca_file=pem, tls_worker_cert=pem)
     worker = RunWorker(scheduler, name=os.environ["MESOCTL_DASK_NAME"], security=security, **options)
     terminated = asyncio.Event()
     asyncio.get_running_loop().add_signal_handler(signal.SIGTERM, terminated.set)
