@@ -12,13 +12,19 @@ import type { Lab } from '../queue-model/lab.js';
 export interface Wanted {
   readonly name: string;
   readonly cpus: number;
+  /** The indexes of the only agents whose offers it accepts. */
+  readonly agents?: readonly number[] | undefined;
 }
 
 export const MEM_PER_CPU = 256;
+/** The tolerance for sums of CPUs. */
+export const EPSILON = 1e-6;
 
 export abstract class Framework {
   readonly scheduler: FakeScheduler;
   readonly pending: Wanted[] = [];
+  /** The part of each task's CPUs that its custom executor has, or 0 for the command executor. */
+  executorCpus = 0;
   protected launches = 0;
 
   constructor(
@@ -32,6 +38,16 @@ export abstract class Framework {
 
   want(task: Wanted): void {
     this.pending.push(task);
+  }
+
+  /** Subscribes to a new leader, which knows none of the earlier offers. */
+  resubscribe(): void {
+    this.scheduler.subscribe();
+  }
+
+  /** Returns all offers, and asks for no more. */
+  suppress(): void {
+    this.scheduler.call({ type: 'SUPPRESS' });
   }
 
   /** Handles the master's events, and returns whether there were any. */
@@ -57,7 +73,8 @@ export abstract class Framework {
     let left = Math.min(offered.scalar('cpus'), offered.scalar('mem') / MEM_PER_CPU);
     const task_infos: mesos.TaskInfo[] = [];
     for (const task of [...this.pending]) {
-      if (task.cpus > left || task_infos.length === max) continue;
+      if (task.cpus > left + EPSILON || task_infos.length === max) continue;
+      if (task.agents?.some((index) => this.lab.machines[index]?.agent.id === offer.agent_id.value) === false) continue;
       left -= task.cpus;
       this.pending.splice(this.pending.indexOf(task), 1);
       task_infos.push(this.describe(task, offer));
@@ -67,9 +84,16 @@ export abstract class Framework {
     return true;
   }
 
-  protected describe({ cpus, name }: Wanted, { agent_id }: mesos.Offer): mesos.TaskInfo {
+  protected describe({ cpus, name }: Wanted, { agent_id, resources = [] }: mesos.Offer): mesos.TaskInfo {
     const task_id = { value: `${this.scheduler.info.name}-${name}-${++this.launches}` };
-    return { name, task_id, agent_id, resources: cpusMem(cpus, cpus * MEM_PER_CPU), command: { value: 'true' } };
+    // An agent is reserved either entirely or not at all.
+    const { role } = resources[0] ?? {};
+    const sized = (amount: number) => cpusMem(amount, amount * MEM_PER_CPU).map((one) => ({ ...one, role }));
+    const info = { name, task_id, agent_id, resources: sized(cpus - this.executorCpus) };
+    const command = { value: 'true' };
+    if (this.executorCpus === 0) return { ...info, command };
+    const executor_id = { value: `executor-${task_id.value}` };
+    return { ...info, executor: { executor_id, command, resources: sized(this.executorCpus) } };
   }
 }
 
@@ -109,12 +133,26 @@ export class Marathon extends Framework {
  * (SchedulingModule). Each task has an executor of its own.
  */
 export class Aurora extends Framework {
+  override executorCpus = 0.25;
+  /** Called for each offer, with the offer that Aurora already holds for the agent. */
+  onOffer: ((offer: mesos.Offer, held: mesos.Offer | undefined) => void) | undefined;
   readonly #held = new Map<string, mesos.Offer>();
   #isRetrying = false;
 
   override want(task: Wanted): void {
     super.want(task);
     if (!this.#isRetrying) this.#retryAfter(0.001);
+  }
+
+  override resubscribe(): void {
+    this.#held.clear();
+    super.resubscribe();
+  }
+
+  override suppress(): void {
+    super.suppress();
+    for (const offer of this.#held.values()) this.scheduler.decline([offer], 5);
+    this.#held.clear();
   }
 
   #retryAfter(seconds: number): void {
@@ -132,6 +170,7 @@ export class Aurora extends Framework {
   protected offered(offer: mesos.Offer): void {
     const agentId = offer.agent_id.value;
     const first = this.#held.get(agentId);
+    this.onOffer?.(offer, first);
     if (first !== undefined) {
       this.#held.delete(agentId);
       for (const one of [offer, first]) this.scheduler.decline([one], 5);
@@ -146,12 +185,6 @@ export class Aurora extends Framework {
   protected override rescinded(offerId: string): void {
     for (const [agentId, { id }] of this.#held) if (id.value === offerId) this.#held.delete(agentId);
   }
-
-  protected override describe(task: Wanted, offer: mesos.Offer): mesos.TaskInfo {
-    const { command, ...info } = super.describe({ ...task, cpus: task.cpus - 0.25 }, offer);
-    const executor_id = { value: `thermos-${info.task_id.value}` };
-    return { ...info, executor: { executor_id, command, resources: cpusMem(0.25, 0.25 * MEM_PER_CPU) } };
-  }
 }
 
 /**
@@ -161,5 +194,17 @@ export class Aurora extends Framework {
 export class DecliningFramework extends Framework {
   protected offered(offer: mesos.Offer): void {
     if (!this.launchOn(offer, Infinity, 5)) this.scheduler.decline([offer], 5);
+  }
+}
+
+/** Fills every offer with tasks of one size, as a framework with endless demand does. */
+export class GreedyFramework extends Framework {
+  taskCpus = 1;
+
+  protected offered(offer: mesos.Offer): void {
+    const count = Math.floor(Resources.of(offer.resources ?? []).scalar('cpus') / this.taskCpus);
+    while (this.pending.length < count)
+      this.want({ name: `s${this.launches + this.pending.length}`, cpus: this.taskCpus });
+    if (!this.launchOn(offer, Infinity, 0)) this.scheduler.decline([offer], 5);
   }
 }

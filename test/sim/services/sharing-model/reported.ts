@@ -1,4 +1,4 @@
-/** Outages that were seen beside the real Marathon and Aurora, as scenarios. */
+/** Outages that were seen beside the real Marathon and Aurora, and the arrangements that prevent one, as scenarios. */
 import type { Scenario } from './scenario.js';
 
 const cluster = { seed: 1, agents: 2, agentCpus: 4 };
@@ -10,6 +10,32 @@ const besideGang = {
   services: [service('s0', 2.5, 2)],
   blockedGang: { role: 'ml', by: 'run' },
   steps: [{ do: 'crash', service: 's0', backoff: 1 }],
+} as const;
+
+const auroraBesideShortTasks = {
+  ...cluster,
+  kind: 'demand',
+  agents: 1,
+  owner: 'aurora',
+  role: '*',
+  array: { role: '*', cpus: 0.5, mem: 32, seconds: 8, hasLimit: false },
+} as const;
+
+const drainBesideLongTasks = {
+  ...cluster,
+  kind: 'demand',
+  agents: 3,
+  owner: 'aurora',
+  role: 'shop',
+  services: [
+    { ...service('s0', 1.4, 2), firstAgent: 0 },
+    { ...service('s1', 1), firstAgent: 1 },
+  ],
+  array: { role: 'ml', cpus: 0.5, mem: 32, seconds: 3600, hasLimit: false },
+  steps: [
+    { do: 'wait', seconds: 90 },
+    { do: 'drain', service: 's0' },
+  ],
 } as const;
 
 export const REPORTED = {
@@ -60,4 +86,55 @@ export const REPORTED = {
     blockedGang: { role: '*', by: 'services' },
     steps: [{ do: 'update', service: 's1' }],
   },
+  /** An update that raises an instance's CPUs stops it, and its place is too small for the replacement. */
+  largerUpdate: {
+    ...auroraBesideShortTasks,
+    services: [service('s0', 1, 3)],
+    steps: [
+      { do: 'wait', seconds: 10 },
+      { do: 'grow', service: 's0', percent: 25 },
+    ],
+  },
+  /** The place of a drained instance stays on the drained agent. */
+  lastingDrain: {
+    ...auroraBesideShortTasks,
+    agents: 2,
+    cpusByAgent: [4, 1],
+    services: [service('s0', 3), { ...service('s1', 1), firstAgent: 1 }],
+    steps: [
+      { do: 'wait', seconds: 10 },
+      { do: 'drain', service: 's1' },
+    ],
+  },
+  /** Instances that exit with 0 have no place, and their framework is resting. */
+  exitsWithZero: {
+    ...auroraBesideShortTasks,
+    agents: 3,
+    services: [service('s0', 1.4, 6)],
+    serviceAge: 900,
+    steps: [
+      { do: 'wait', seconds: 150 },
+      { do: 'exit', service: 's0', count: 3, backoff: 0 },
+    ],
+  },
+  /** A new job below the fair share waits for the rest that follows an unused turn. */
+  newJobDuringRest: {
+    ...auroraBesideShortTasks,
+    services: [service('s0', 1)],
+    steps: [
+      { do: 'wait', seconds: 82 },
+      { do: 'add', cpus: 1 },
+    ],
+  },
+  /** The remainder of an agent arrives as a second offer, and Aurora returns it together with its turn's offer. */
+  secondOffer: {
+    ...auroraBesideShortTasks,
+    agentCpus: 4.9,
+    services: [service('s0', 1.4, 2)],
+    steps: [{ do: 'watch offers', cpus: 1.4, seconds: 150 }],
+  },
+  /** Beside preemptible tasks of an hour, a guarantee replaces drained instances. */
+  drainBesidePreemptibleTasks: { ...drainBesideLongTasks, arrangement: 'preemptible' as const, spareGuaranteedCpus: 0 },
+  /** Beside tasks of an hour, drained instances move to another reserved agent. */
+  drainWithReservedAgents: { ...drainBesideLongTasks, arrangement: 'reserved' as const },
 } satisfies Record<string, Scenario>;

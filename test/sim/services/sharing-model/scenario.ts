@@ -10,6 +10,10 @@ export interface Service {
   /** The CPUs of an instance, including its executor. */
   readonly cpus: number;
   readonly instances: number;
+  /** The indexes of the only agents whose offers it accepts. The master cannot see this constraint. */
+  readonly agents?: readonly number[] | undefined;
+  /** The index of the agent on which its first instances start. */
+  readonly firstAgent?: number | undefined;
 }
 
 export type Step =
@@ -33,14 +37,19 @@ export interface Stream {
   readonly seconds: number;
 }
 
-export interface Scenario {
+/** The agents, frameworks and work of a scenario. */
+export interface Cluster {
   readonly seed: number;
   readonly agents: number;
   readonly agentCpus: number;
+  /** The CPUs of the first agents, if they differ from `agentCpus`. */
+  readonly cpusByAgent?: readonly number[] | undefined;
   /** The framework that runs the services. */
   readonly owner: OwnerKind;
   readonly role: string;
   readonly services: readonly Service[];
+  /** The CPUs of each instance's custom executor. By default, only Aurora has one. */
+  readonly executorCpus?: number | undefined;
   /** Whether the operator has marked the owner's tasks as long-running. */
   readonly isMarked?: boolean | undefined;
   readonly array?: (Stream & { readonly mem?: number | undefined; readonly hasLimit: boolean }) | undefined;
@@ -49,8 +58,43 @@ export interface Scenario {
   readonly toil?: Stream | undefined;
   /** True if the built-in scheduler requests its offers, as it does in a large cluster. */
   readonly requestsOffers?: boolean | undefined;
+}
+
+export interface SharingScenario extends Cluster {
+  readonly kind?: undefined;
   readonly steps: readonly Step[];
 }
+
+export type DemandStep =
+  /** The first `count` instances fail, or exit with status 0, at the same time. */
+  | { readonly do: 'crash' | 'exit'; readonly service: string; readonly count: number; readonly backoff: number }
+  /** An update replaces each instance by a larger one. With `hasFailover`, the leader changes after the first kill. */
+  | { readonly do: 'grow'; readonly service: string; readonly percent: number; readonly hasFailover?: boolean }
+  /** The agent of the service's first instance is drained, and never reactivated. */
+  | { readonly do: 'drain'; readonly service: string }
+  /** The framework wants one instance of a new service, below its fair share. */
+  | { readonly do: 'add'; readonly cpus: number; readonly agents?: readonly number[] | undefined }
+  /** Aurora must get an offer of at least `cpus`, and never another offer for the same agent together with it. */
+  | { readonly do: 'watch offers'; readonly cpus: number; readonly seconds: number }
+  | { readonly do: 'wait'; readonly seconds: number }
+  | { readonly do: 'failover' };
+
+/** A scenario in which the framework needs resources that differ from those that its tasks have released. */
+export interface DemandScenario extends Cluster {
+  readonly kind: 'demand';
+  /** If set, the services' role has a guarantee of its initial use and this many more CPUs. */
+  readonly spareGuaranteedCpus?: number | undefined;
+  /**
+   * How the operator protects services from long batch tasks. `preemptible` applies to the array, and needs a guarantee.
+   * `reserved` reserves all agents but the last for the services' role.
+   */
+  readonly arrangement?: 'preemptible' | 'reserved' | undefined;
+  /** How long the services run before batch work arrives. The default is 6. */
+  readonly serviceAge?: number | undefined;
+  readonly steps: readonly DemandStep[];
+}
+
+export type Scenario = SharingScenario | DemandScenario;
 
 /** The first, a later and the longest delay before a failed task is launched again. */
 const BACKOFFS: Readonly<Record<OwnerKind, readonly number[]>> = {
@@ -60,7 +104,7 @@ const BACKOFFS: Readonly<Record<OwnerKind, readonly number[]>> = {
   apps: [1, 1, 20, 120],
 };
 
-export function scenarioOf(seed: number): Scenario {
+export function scenarioOf(seed: number): SharingScenario {
   const random = seededRandom(seed);
   const maybe = <Value>(chance: number, value: Value) => (random.next() < chance ? value : undefined);
   const [agents, agentCpus] = [pick(random, [1, 2, 2, 3]), pick(random, [4, 4, 8])];
