@@ -53,7 +53,7 @@ export const PRESUMED_LOSSES = 3;
  * A task that finishes is not lost if its age is `belowMs`, or if `count` of its framework's last `remembered` tasks
  * have finished within `withinMs`, after at least one part in `ratio` of its time.
  */
-export const USUAL_FINISH = { belowMs: 60_000, count: 8, remembered: 32, withinMs: 86_400_000, ratio: 4 };
+export const USUAL_FINISH = { belowMs: 5000, count: 8, remembered: 32, withinMs: 86_400_000, ratio: 4 };
 
 // Turns.
 

@@ -23,14 +23,10 @@ export class Losses {
     return this.placed.size + this.unplaced.size;
   }
 
-  /** Whether a task is known to be lost. One that has finished, or that a new leader presumes, may not be. */
-  get isCertain(): boolean {
-    return this.placed.size > 0 || this.#hasUnplaced('failed', 'removed', 'killed');
-  }
-
   /** Whether a task without a place is missing although its framework did not end it. */
   get hasOutage(): boolean {
-    return this.#hasUnplaced('failed', 'removed');
+    for (const { cause } of this.unplaced) if (cause === 'failed' || cause === 'removed') return true;
+    return false;
   }
 
   /**
@@ -58,10 +54,5 @@ export class Losses {
     for (const other of this.#finished) if (nowMs - other.atMs < withinMs && other.ranMs * ratio >= ranMs) similar++;
     if (this.#finished.push({ atMs: nowMs, ranMs }) > remembered) this.#finished.shift();
     return ranMs < belowMs || similar >= count;
-  }
-
-  #hasUnplaced(...causes: readonly LossCause[]): boolean {
-    for (const { cause } of this.unplaced) if (causes.includes(cause)) return true;
-    return false;
   }
 }

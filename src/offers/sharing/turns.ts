@@ -10,7 +10,7 @@ import { isClaimable, Piece } from '../claims/piece.js';
 import { decide, type KeepBid, wins } from '../precedence.js';
 import { fromMilli } from '../resources/resource-value.js';
 import { Resources } from '../resources/resources.js';
-import { ANSWER_MS, EXTRA_AFTER_MS, HOLD_TIMEOUT, REST_MS, TURNS_FOR_LOSSES } from '../timing.js';
+import { ANSWER_MS, EXTRA_AFTER_MS, HOLD_TIMEOUT, KEEP_MS, REST_MS, TURNS_FOR_LOSSES } from '../timing.js';
 import type { BatchAgents } from './batch-agents.js';
 import { intersect, Keep, type KeepContext, type Keeps, mayKeepOn } from './keeps.js';
 import { EPSILON, STANDARD_SCALARS, type Tenant, type Tenants } from './tenant.js';
@@ -30,6 +30,8 @@ class Turn extends Keep {
   endsAtMs = Number.POSITIVE_INFINITY;
   /** Whether a task has ended on the agent during the turn, or has caused it. */
   hasProgress = false;
+  /** It lasts at least until then, because the framework may not be ready or may have a filter. */
+  lastsUntilMs = 0;
 
   constructor(
     agent: AgentState,
@@ -37,12 +39,7 @@ class Turn extends Keep {
     readonly reason: Reason,
     override readonly isAboveShare: boolean,
   ) {
-    super(
-      agent,
-      taker.client,
-      taker.tenant,
-      reason === 'loss' && taker.tenant.losses.isCertain ? 'replacement' : 'turn',
-    );
+    super(agent, taker.client, taker.tenant, reason === 'loss' ? 'replacement' : 'turn');
   }
 
   /** An agent has one turn. A replacement goes before any other, and evidence before the same framework's guess. */
@@ -101,7 +98,13 @@ export class Turns {
     // A REVIVE has no time of its own, so `respond` supplies it.
     taker.evidenceAtMs = Number.POSITIVE_INFINITY;
     taker.restsUntilMs = Number.NEGATIVE_INFINITY;
-    if (agent !== undefined && this.keeps.isEnforced) this.#endedOn.set(agent, taker);
+    if (!this.keeps.isEnforced) return;
+    // A framework that revives is ready to replace its tasks, for which it may have been waiting.
+    const { placed, unplaced } = taker.tenant.losses;
+    const lost =
+      agent === undefined ? [placed, unplaced].flatMap((some) => some.values().take(taker.width).toArray()) : [];
+    for (const one of [agent, ...lost.map(({ agentId }) => this.context.ledger.agentOfId.get(agentId))])
+      if (one !== undefined) this.#endedOn.set(one, taker);
   }
 
   /** Records that the client has lost a task, or the place of one. Each such task may have a turn of its own. */
@@ -159,9 +162,11 @@ export class Turns {
     for (const turn of this.#used) this.#afterLaunch(turn);
     for (const [agent, taker] of this.#endedOn) {
       const turn = this.#turns.get(agent);
-      if (turn?.taker === taker) this.drop(turn);
-      const started = this.#tryStart(taker, agent);
-      if (started !== undefined) started.hasProgress = true;
+      const current = this.#tryStart(taker, agent) ?? (turn?.taker === taker ? turn : undefined);
+      if (current?.reason !== 'loss') continue;
+      this.#begin(current);
+      current.hasProgress = true;
+      current.lastsUntilMs = nowMs + KEEP_MS.killed;
     }
     for (const agent of this.#finishedOn) this.#followFinish(agent);
     for (const events of [this.#used, this.#endedOn, this.#finishedOn]) events.clear();
@@ -230,7 +235,7 @@ export class Turns {
     if (turn.completeAtMs !== undefined && turn.offer !== undefined)
       turn.endsAtMs = Math.min(turn.completeAtMs + ANSWER_MS.max, nowMs + ANSWER_MS.held);
     this.keeps.touch(agent);
-    if (nowMs < turn.endsAtMs) return;
+    if (nowMs < Math.max(turn.endsAtMs, turn.lastsUntilMs)) return;
     this.#end(turn);
     // A framework that has launched elsewhere meanwhile has demand, so only this agent did not suit it.
     if (taker.launchedAtMs > turn.sinceMs || taker.lostAtMs > turn.sinceMs) return;
@@ -348,6 +353,7 @@ export class Turns {
   #begin(turn: Turn): void {
     const nowMs = this.#nowMs;
     turn.sinceMs = nowMs;
+    turn.lastsUntilMs = nowMs + ANSWER_MS.held;
     turn.drainedAtMs = nowMs + this.batch.drainMsOf(turn.agent, nowMs);
     turn.completeAtMs = undefined;
     turn.endsAtMs = Number.POSITIVE_INFINITY;

@@ -50,6 +50,8 @@ describe('choosing agents for a claim', () => {
 
   it('keeps a chosen agent until a piece fits on another', () => {
     const cluster = new Cluster([3, 4]);
+    // Below its fair share, `small` would get a turn on the agent where its tasks finish.
+    cluster.allocator.suppressRoles('small', []);
     cluster.claim(BIG, 'cpus:4');
     cluster.run();
     cluster.free('a1', 3);

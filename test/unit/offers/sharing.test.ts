@@ -191,8 +191,8 @@ describe('turns beside an array', () => {
       cluster.finish(task, outcome);
       cluster.allocator.removeAgent('lost');
     }
-    cluster.play(16, (offered) => (offered >= 2 && cluster.cpusOf(SHOP) === offered ? 2 : 0));
-    expect(sumOf([...cluster.tasks].filter((one) => isOf(SHOP, one))).scalar('cpus')).toBe(cpus);
+    cluster.play(16, (offered) => (offered >= 2 && cluster.cpusOf(SHOP) <= offered + 1 ? 2 : 0));
+    expect(sumOf([...cluster.tasks].filter((one) => isOf(SHOP, one) && one !== task)).scalar('cpus')).toBe(cpus);
   });
 
   it('are named in the advice to a framework that waits', () => {
