@@ -45,6 +45,12 @@ export const CLAIM_LIMITS = {
   nameChars: 255,
 } as const;
 
+/**
+ * How long later work may overtake a claim, which a stream of it would otherwise starve. After this time, the allocator
+ * prefers the claim to younger ones with a lower share, and the built-in scheduler throttles the runs behind it.
+ */
+export const CLAIM_OVERTAKE_MS = 600_000;
+
 /** Returns a task's `max_completion_time` if the agent enforces it. A custom executor may ignore it, and 0 means none. */
 export function enforcedTimeLimitMs({ executor, max_completion_time: limit }: mesos.TaskInfo): number | undefined {
   if (limit === undefined || executor?.command !== undefined) return undefined;

@@ -1,9 +1,9 @@
 /** Tracks the placed runs and members of each agent, and when the planner can expect their resources to be free. */
 
 import type { RunFilter } from '../core/protocol/job-hooks.js';
-import { LAUNCH_MS } from '../placement/backfill/planner.js';
-import { UNLIMITED_MS, type Use } from '../placement/backfill/timeline.js';
+import type { Use } from '../placement/backfill/timeline.js';
 import { resourceProfileOf } from '../placement/resource-profile.js';
+import { LAUNCH_MS, UNLIMITED_MS } from '../placement/scheduling-policy.js';
 import type { Run } from '../records/jobs.js';
 import { attemptStartOf } from './run.js';
 import { limitMsOf } from './run-clock.js';

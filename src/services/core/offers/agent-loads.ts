@@ -8,18 +8,16 @@ import { isStrictSubroleOf } from '../../../offers/resources/roles.js';
 import { KEEP_MS } from '../../../offers/timing.js';
 import { hasGpus } from '../../placement/backfill/planner.js';
 import { RoleLimits } from '../../placement/backfill/role-limits.js';
-import { covers, GPU_RESERVE, Timeline, type Use } from '../../placement/backfill/timeline.js';
+import { covers, Timeline, type Use } from '../../placement/backfill/timeline.js';
 import { buildTaskSize, SCALAR_NAMES } from '../../placement/capacity.js';
 import { type ResourceProfile, resourceProfileOf, type ScalarMilliAmounts } from '../../placement/resource-profile.js';
 import type { SchedulerAgent } from '../../placement/scheduler-agent.js';
+import { GPU_RESERVE, LIMIT_COST } from '../../placement/scheduling-policy.js';
 import type { Instance } from '../../records/instances.js';
 import { priorityOf } from '../../spec/priority.js';
 import type { ClaimCandidate, RunFilter } from '../protocol/job-hooks.js';
 import type { AppEntry } from '../state/app-entry.js';
 import type { ServicesContext } from '../step/context.js';
-
-/** Planning cost of a task under a quota limit, relative to other tasks. Every slot has to examine such a task. */
-const LIMIT_COST = 4;
 
 type Pool = readonly SchedulerAgent[];
 /** The resources of an instance on an agent. */

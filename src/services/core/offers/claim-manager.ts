@@ -6,11 +6,21 @@
  */
 import { CLAIM_LIMITS } from '../../../wire/claims.js';
 import type * as claims from '../../../wire/gen/mesoctl-claims.js';
-import { SWEEP_AGENTS } from '../../placement/backfill/planner.js';
 import type { Pins } from '../../placement/backfill/slot-guard.js';
 import { covers } from '../../placement/backfill/timeline.js';
 import type { PlacementDemand, RoleClaim } from '../../placement/placement.js';
 import type { SchedulerAgent } from '../../placement/scheduler-agent.js';
+import {
+  CLAIM_AFTER_MS,
+  CONFIRM_MS,
+  RECOVERY_MS,
+  REPEAT_MS,
+  REVIEW_COST,
+  REVIEW_MS,
+  SKIP_MS,
+  SWEEP_AGENTS,
+  UNUSED_MS,
+} from '../../placement/scheduling-policy.js';
 import type { WaitReason } from '../../records/queues.js';
 import type { ClaimCandidate, ClaimsView } from '../protocol/job-hooks.js';
 import type { ClaimRequest } from '../protocol/protocol.js';
@@ -20,24 +30,6 @@ import { buildClaimRequest, type ClaimFacts, claimStateOf, factsOf, pinsIn, wait
 import { type Claimant, listSteeringClaimants, toClaimant, withSteering } from './claimants.js';
 import { listAppTaskPriorities } from './demand.js';
 import type { PlanManager } from './plan-manager.js';
-
-/** How long work other than a gang waits before it claims. */
-const CLAIM_AFTER_MS = 5_000;
-const REPEAT_MS = 5_000;
-/** A new or larger claim is repeated early, because the leader preempts only for what two calls have claimed. */
-const CONFIRM_MS = 1_000;
-/**
- * Minimum interval between two reviews of the queues. Larger clusters use 1 ms per agent instead, up to `CONFIRM_MS`.
- */
-const REVIEW_MS = 250;
-/** The cost, in the unit of `AgentLoads.cost`, after which a review pauses for `REVIEW_MS` before the next role. */
-const REVIEW_COST = 4_000;
-/** How long work whose claim cannot be served is skipped. The longer time applies if a retry would undo progress. */
-const SKIP_MS = { min: 30_000, max: 600_000 };
-/** A claim gives up agents whose free resources it has not used for this long. */
-const UNUSED_MS = 15_000;
-/** How long after a reconnection the runs behind a gang may be held back. It includes the time for agents to re-register. */
-const RECOVERY_MS = 15_000;
 
 /** The waiting apps of each role, in order. */
 type AppsByRole = ReadonlyMap<string, readonly ClaimCandidate[]>;

@@ -14,6 +14,18 @@ import { offeredAmountsOf } from '../../placement/open-offer.js';
 import type { PlacedTask, PlacementDemand, PlacementResult } from '../../placement/placement.js';
 import { compareRanks } from '../../placement/queue-order.js';
 import { resourceProfileOf } from '../../placement/resource-profile.js';
+import {
+  AGENT_LIST_MS,
+  MAX_OFFERS,
+  MAX_SPARE_OFFERS,
+  MIN_INSTANCES_PER_APP,
+  OFFER_HOLD_MS,
+  REFUSE_SECONDS,
+  RESUME_FRACTION,
+  SLICES_PER_STEP,
+  SLOT_HOLD_MS,
+  TASKS_PER_STEP,
+} from '../../placement/scheduling-policy.js';
 import { isVolumeUnfilled } from '../state/volume-sets.js';
 import type { OfferHandler, ServicesContext, VolumeSearch } from '../step/context.js';
 import { limitHomeWait } from '../volumes/host-paths.js';
@@ -27,31 +39,12 @@ import {
 import { withExpectedVolumes } from './expected-volumes.js';
 import { batchByGang, buildAccept, recordPlacements, selectLaunchable } from './launches.js';
 import { type MergedOffers, mergeOffers, roleOf } from './merge-offers.js';
-import { MAX_OFFERS, OfferRequester } from './offer-requester.js';
+import { OfferRequester } from './offer-requester.js';
 import { PlanManager } from './plan-manager.js';
 import { JOBS, type OfferDemand, RoleDemandTracker, reviveIntervalMs, VOLUMES } from './role-demand.js';
 import type { Offered } from './role-plan.js';
 import { SpreadWaits } from './spread-waits.js';
 import { listVolumeClaimCandidates } from './volume-claims.js';
-
-/** Maximum number of placement slices, and of accepted tasks, per core step. */
-const SLICES_PER_STEP = 150;
-const TASKS_PER_STEP = 100;
-/** Throttled matching resumes when the launches in flight have dropped to this fraction. */
-const RESUME_FRACTION = 0.75;
-/** Lower limit of `instancesPerPass`. */
-const MIN_INSTANCES_PER_APP = 20;
-const REFUSE_SECONDS = 120;
-/** How long an offer that was neither accepted nor declined is held for new demand. */
-const OFFER_HOLD_MS = 5_000;
-/**
- * How long an offer for a due slot is held while the slot's other offers arrive. The REVIVE interval is added to it.
- */
-const SLOT_HOLD_MS = 250;
-/** Maximum number of unused offers held while REVIVE is rate-limited. */
-const MAX_SPARE_OFFERS = 200;
-/** How long a new connection waits for the list of agents, whose length decides whether roles request offers. */
-const AGENT_LIST_MS = 5_000;
 
 const NO_DEMAND: OfferDemand = { roles: [], key: '' };
 

@@ -10,15 +10,10 @@ import { constraintValuesOf } from '../../placement/field-value.js';
 import { listSpreadCandidates } from '../../placement/matching/spread-candidates.js';
 import type { PlacementDemand } from '../../placement/placement.js';
 import { type ResourceProfile, resourceProfileOf, type ScalarMilliAmounts } from '../../placement/resource-profile.js';
+import { BATCHES_TO_DRAW_FROM, LIST_AFTER_MISSES, MAX_AGENT_IDS } from '../../placement/scheduling-policy.js';
 import type { ConstraintValues } from '../../placement/spread.js';
 import type { ServicesContext, VolumeSearch } from '../step/context.js';
 import { listEqualities, selectorOf } from './claim-request.js';
-
-/** Listing the suitable agents scans the cluster, which pays once work has rejected this many offers. */
-export const LIST_AFTER_MISSES = 16;
-const MAX_AGENT_IDS = 1_024;
-/** Apps for all agents draw their next agents at random, or those of different roles would compete for the same ones. */
-const BATCHES_TO_DRAW_FROM = 12;
 
 export type AgentSelector = Omit<OfferRequest, 'count' | 'id' | 'minimum' | 'priority'>;
 

@@ -4,6 +4,7 @@ import { OFFER_REQUEST_LIMITS, type OfferRequestReport } from '../../../wire/off
 import { hasCountedConstraints } from '../../placement/counted-constraints.js';
 import type { PlacementDemand, PlacementResult, RoleClaim } from '../../placement/placement.js';
 import { resourceProfileOf } from '../../placement/resource-profile.js';
+import { MAX_OFFERS, MAX_TASKS, MIN_OFFERS_PER_ROLE, TASKS_PER_OFFER } from '../../placement/scheduling-policy.js';
 import type { ClaimCandidate } from '../protocol/job-hooks.js';
 import type { AppEntry } from '../state/app-entry.js';
 import type { ServicesContext, VolumeSearch } from '../step/context.js';
@@ -14,14 +15,6 @@ import { JOBS, type RoleDemandTracker, VOLUMES } from './role-demand.js';
 import { type Allowance, RoleRequests } from './role-requests.js';
 import type { SpreadWaits } from './spread-waits.js';
 import type { Waiter, WaiterRank } from './waiters.js';
-
-/** The number of offers that all roles together ask for at a time. Gangs and bound tasks may need more. */
-export const MAX_OFFERS = 256;
-const MIN_OFFERS_PER_ROLE = 8;
-/** The tasks that all roles together ask for at a time. Their status updates delay the next reports. */
-const MAX_TASKS = 1_024;
-/** An offer takes more tasks as the backlog grows, because the later launches then even out the load. */
-const TASKS_PER_OFFER = { min: 8, max: 32 };
 
 const VOLUMES_RANK: WaiterRank = { id: VOLUMES, priority: 0, isReplacement: false, live: 0, since: 0, isBound: true };
 

@@ -1,16 +1,11 @@
 /** Keeps a plan for each role in which runs wait or apps claim, and limits the work that planning takes. */
+
+import { BUDGET, READ_COST, STEP_COST } from '../../placement/scheduling-policy.js';
 import type { ClaimCandidate, RunOutlook } from '../protocol/job-hooks.js';
 import type { ServicesContext } from '../step/context.js';
 import { AgentLoads } from './agent-loads.js';
 import type { ClaimFacts } from './claim-request.js';
 import { type Offered, RolePlan } from './role-plan.js';
-
-/** The token bucket of all plans. The unit is the planner's examination of one agent. */
-const BUDGET = { perMs: 120, burstMs: 2_000 };
-/** The cost after which the plans of further roles wait for the next step. */
-const STEP_COST = 30_000;
-/** The cost of reading one task, agent or group, in the unit of `BUDGET`. */
-const READ_COST = 8;
 
 /** What plans need from `ClaimManager`. */
 interface ClaimSource {

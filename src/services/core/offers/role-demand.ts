@@ -6,13 +6,13 @@
  * short burst, the interval is proportional to the number of agents.
  */
 import type { OfferBudget } from '../../../wire/offer-budget.js';
+import {
+  HOLDING_REVIVE_INTERVAL_MS,
+  MAX_REVIVE_INTERVAL_MS,
+  MS_FOR_EACH_OFFER,
+  REVIVE_BURST,
+} from '../../placement/scheduling-policy.js';
 import type { ServicesContext } from '../step/context.js';
-
-const REVIVE_BURST = 5;
-const MS_FOR_EACH_OFFER = 1;
-const MAX_REVIVE_INTERVAL_MS = 1_000;
-/** The interval while a REVIVE would only repeat the offers of a claim's incomplete holds, which no other work lacks. */
-const HOLDING_REVIVE_INTERVAL_MS = 15_000;
 
 /** Keys under which jobs and the search for volumes register their demand, next to app ids. */
 export const JOBS = 'jobs';

@@ -11,7 +11,6 @@ import {
   overlaps,
   planWork,
   type Slot,
-  SWEEP_AGENTS,
   selectFrom,
   type Work,
 } from '../../placement/backfill/planner.js';
@@ -22,6 +21,17 @@ import { buildTaskSize, SCALAR_NAMES } from '../../placement/capacity.js';
 import { hasCountedConstraints } from '../../placement/counted-constraints.js';
 import { resourceProfileOf, type ScalarMilliAmounts } from '../../placement/resource-profile.js';
 import type { SchedulerAgent } from '../../placement/scheduler-agent.js';
+import {
+  DEPTH,
+  FULL_DEPTH_AGENTS,
+  MIN_TIMER_MS,
+  OFFER_WAIT_MS,
+  PREEMPTION_MS,
+  REJECTED_MS,
+  STEER_MS,
+  SWEEP_AGENTS,
+  SWEEP_MS,
+} from '../../placement/scheduling-policy.js';
 import type { PlannedStart } from '../../records/queues.js';
 import type { ClaimCandidate, RunOutlook } from '../protocol/job-hooks.js';
 import type { ServicesContext } from '../step/context.js';
@@ -29,24 +39,6 @@ import { type AgentLoads, leavesReserve } from './agent-loads.js';
 import { type ClaimFacts, narrowAgents } from './claim-request.js';
 import { WithheldResources } from './withheld-resources.js';
 
-/** The maximum numbers of slots for one pool of agents, of all slots, and of the groups that are examined. */
-const DEPTH = { perPool: 100, slots: 300, groups: 1_000 };
-/** The largest cluster in which `DEPTH` applies in full. With more agents, the depth shrinks in proportion. */
-const FULL_DEPTH_AGENTS = 2_000;
-/** How long a due slot waits for its offers. */
-const OFFER_WAIT_MS = 3_000;
-/**
- * How long a due slot under a quota limit waits before it claims its agents (steering), and how long steering pauses
- * after a failure.
- */
-const STEER_MS = { after: 500, pause: 60_000 };
-/** How long the plan keeps work off an agent after placement has rejected that agent's offer. */
-const REJECTED_MS = 30_000;
-/** The time that a claim allows for its victims to terminate. It is the default of `--preemption-grace`. */
-const PREEMPTION_MS = 120_000;
-const MIN_TIMER_MS = 1_000;
-/** The minimum time between the plans of an unfinished sweep over a large pool. */
-const SWEEP_MS = 50;
 const MAX_NAMED_HOSTS = 10;
 
 export type Offered = ReadonlyMap<string, ScalarMilliAmounts>;

@@ -16,30 +16,27 @@ import { covers } from '../../placement/backfill/timeline.js';
 import { buildTaskSize, SCALAR_NAMES } from '../../placement/capacity.js';
 import { offeredAmountsOf } from '../../placement/open-offer.js';
 import type { ScalarMilliAmounts } from '../../placement/resource-profile.js';
+import {
+  LACKING_AFTER_MISSES,
+  LIMITED_MS,
+  LIST_AFTER_MISSES,
+  MAX_PAUSE_MS,
+  MS_FOR_EACH_MISS,
+  RENEW_MS,
+  REPORT_TIMEOUT_MS,
+  SWEEP,
+  WAKE_PER_OFFER,
+} from '../../placement/scheduling-policy.js';
 import type { ServicesContext } from '../step/context.js';
-import { LIST_AFTER_MISSES, type OfferNeed } from './offer-needs.js';
+import type { OfferNeed } from './offer-needs.js';
 import {
   compareWaiters,
-  MAX_PAUSE_MS,
   requestPriorityOf,
   type TrackedRequest,
   Waiter,
   type WaiterRank,
   WaiterStates,
 } from './waiters.js';
-
-const RENEW_MS = OFFER_REQUEST_LIMITS.lifetimeMs / 3;
-/** An update without a report after this time is taken for lost. The time grows while reports are slow. */
-const REPORT_TIMEOUT_MS = { min: 5_000, max: 2 * RENEW_MS };
-/** Work that has rejected this many offers lacks resources, although its search of a large cluster has not ended. */
-const LACKING_AFTER_MISSES = 256;
-/** The pause of a waiter for each offer that it rejects, and for each waiter that pauses. */
-const MS_FOR_EACH_MISS = 2;
-/** The pause of a waiter that has reached its launch limit. */
-const LIMITED_MS = 50;
-const SWEEP = { intervalMs: 500, waiters: 64 };
-/** The number of parked waiters that an offer wakes. */
-const WAKE_PER_OFFER = 4;
 
 /** What one update may ask for. */
 export interface Allowance {

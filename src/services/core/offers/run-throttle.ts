@@ -4,23 +4,16 @@
  * served. The role's task count is then capped at that level, because the leader would drop the held resources if it
  * rose. No throttle applies if the plan already accounts for the wait for a limit.
  */
+import { CLAIM_OVERTAKE_MS } from '../../../wire/claims.js';
 import type { ClaimStatus } from '../../../wire/gen/mesoctl-claims.js';
 import { isKnownTime } from '../../placement/backfill/timeline.js';
 import { SCALAR_NAMES } from '../../placement/capacity.js';
 import type { RoleClaim } from '../../placement/placement.js';
+import { EMPTY_STALL_MS, STALE_REFUSAL_MS, STALL_MS } from '../../placement/scheduling-policy.js';
 import type { ClaimCandidate } from '../protocol/job-hooks.js';
 import type { ServicesContext } from '../step/context.js';
 import { needOf } from './claimants.js';
 import type { RolePlan } from './role-plan.js';
-
-/** How long a claimant above the fair share may be overtaken. Throttling can leave resources idle, so it starts late. */
-const OVERTAKE_MS = 600_000;
-/** A throttle has failed if the number of tasks has not dropped for this long. */
-const STALL_MS = 3_600_000;
-/** The same once no task is left. It is not 0, because a response describes the previous call. */
-const EMPTY_STALL_MS = 10_000;
-/** How long a refusal may outlast its cause: two repeated calls, since each response describes the previous call. */
-const STALE_REFUSAL_MS = 12_000;
 
 interface ThrottlingClaim {
   readonly candidate: ClaimCandidate;
@@ -56,7 +49,7 @@ export class RunThrottle {
     // A claim that holds agents already receives the quota that tasks release.
     const refusal = status.state === 'WAITING' ? status.reason : undefined;
     const isAtLimit = refusal === 'QUOTA_LIMIT';
-    const mustDrain = isAtLimit || (refusal === 'ABOVE_FAIR_SHARE' && nowMs - progressAt >= OVERTAKE_MS);
+    const mustDrain = isAtLimit || (refusal === 'ABOVE_FAIR_SHARE' && nowMs - progressAt >= CLAIM_OVERTAKE_MS);
     const named = SCALAR_NAMES.filter((name) => status.limited_resources?.includes(name));
     if (mustDrain) this.limited = named.length > 0 ? named : undefined;
     const tasks = countLive(context, candidate);

@@ -4,11 +4,9 @@
  */
 import type { TimerHandle } from '../../../base/timers.js';
 import type { PlacementDemand } from '../../placement/placement.js';
+import { SPREAD_WAIT_MS } from '../../placement/scheduling-policy.js';
 import type { ConstraintValues } from '../../placement/spread.js';
 import type { ServicesContext } from '../step/context.js';
-
-/** Timeout for offers from the least loaded agents. Covers a rate-limited REVIVE and the following allocation. */
-const SPREAD_WAIT_MS = 3_000;
 
 type Candidates = readonly ConstraintValues[];
 

@@ -3,11 +3,9 @@ import { Heap } from '../../../base/heap.js';
 import type { TimerHandle } from '../../../base/timers.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
 import { compareRanks, type QueueRank } from '../../placement/queue-order.js';
+import { MAX_PAUSE_MS } from '../../placement/scheduling-policy.js';
 import type { ServicesContext } from '../step/context.js';
 import type { OfferNeed, SearchHistory } from './offer-needs.js';
-
-/** The longest pause, which also applies to the waiters of a request that has made way for another. */
-export const MAX_PAUSE_MS = 5_000;
 
 export interface WaiterRank extends QueueRank {
   /** True if the work can use only particular agents, which it must get before other work fills them. */

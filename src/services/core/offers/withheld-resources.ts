@@ -2,17 +2,14 @@
  * Infers from one role's offers what other frameworks and roles use. Resources are *withheld* if no task of this
  * scheduler uses them, and a due slot has waited in vain for their offer.
  */
-import { SWEEP_AGENTS, type Work } from '../../placement/backfill/planner.js';
+import type { Work } from '../../placement/backfill/planner.js';
 import type { RoleLimits } from '../../placement/backfill/role-limits.js';
-import { covers, UNLIMITED_MS, type Use } from '../../placement/backfill/timeline.js';
+import { covers, type Use } from '../../placement/backfill/timeline.js';
 import { buildTaskSize, SCALAR_NAMES } from '../../placement/capacity.js';
 import type { ScalarMilliAmounts } from '../../placement/resource-profile.js';
+import { OUTLAST_MS, REFRESHED_AGENTS, SWEEP_AGENTS, UNLIMITED_MS } from '../../placement/scheduling-policy.js';
 import type { ServicesContext } from '../step/context.js';
 import type { AgentLoads } from './agent-loads.js';
-
-const OUTLAST_MS = 86_400_000;
-/** The agents that one plan refreshes in a large cluster, where each pass causes a plan. */
-const REFRESHED_AGENTS = 32;
 
 export class WithheldResources {
   readonly #byAgent = new Map<string, { readonly amounts: ScalarMilliAmounts; readonly since: number }>();

@@ -7,22 +7,9 @@ import { SCALAR_NAMES } from '../capacity.js';
 import { isAgentLeaving } from '../open-offer.js';
 import type { ScalarMilliAmounts } from '../resource-profile.js';
 import type { SchedulerAgent } from '../scheduler-agent.js';
+import { DRIFT_MS, LAUNCH_MS, MAX_ATTEMPTS, SWEEP_AGENTS, SWEEP_COST, UNLIMITED_MS } from '../scheduling-policy.js';
 import { competeFor, type RoleLimits } from './role-limits.js';
-import { covers, isKnownTime, type Load, type Timeline, UNLIMITED_MS } from './timeline.js';
-
-/** The time that a slot allows for launching its task. A task that starts this late still ends within its slot. */
-export const LAUNCH_MS = 5_000;
-/** How far a slot may slip past its promised start. Plans shift a little while due slots wait for offers. */
-const DRIFT_MS = 2_000;
-/**
- * After this many planning attempts, the next attempt reserves all promised slots in advance. Earlier attempts reserve
- * only those whose promise would otherwise break.
- */
-const MAX_ATTEMPTS = 3;
-/** How many new agents a plan examines for one task. Successive plans sweep over a larger pool. */
-export const SWEEP_AGENTS = 500;
-/** The relative cost of an agent in a sweep, which builds a list of agents for each slot. */
-const SWEEP_COST = 4;
+import { covers, isKnownTime, type Load, type Timeline } from './timeline.js';
 
 /** One task, or one gang. */
 export interface Work extends Load {

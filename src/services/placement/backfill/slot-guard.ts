@@ -7,9 +7,10 @@ import { getOrInsert } from '../../../base/get-or-insert.js';
 import { SCALAR_NAMES } from '../capacity.js';
 import type { PlacementDemand, PlanGuard } from '../placement.js';
 import { type ResourceProfile, resourceProfileOf, type ScalarMilliAmounts } from '../resource-profile.js';
-import { LAUNCH_MS, type Slot } from './planner.js';
+import { LAUNCH_MS, UNLIMITED_MS } from '../scheduling-policy.js';
+import type { Slot } from './planner.js';
 import type { RoleLimits } from './role-limits.js';
-import { type Load, type Timeline, UNLIMITED_MS, type Use } from './timeline.js';
+import type { Load, Timeline, Use } from './timeline.js';
 
 /** By agent id, how many tasks of a claim preemption has made room for. The guard counts them down as they are placed. */
 export type Pins = Map<string, number>;

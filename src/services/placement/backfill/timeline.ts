@@ -1,14 +1,7 @@
 /** The free resources of one agent over time. Amounts are thousandths, and times are Unix ms. */
 import { SCALAR_NAMES } from '../capacity.js';
 import type { ScalarMilliAmounts } from '../resource-profile.js';
-
-/**
- * The assumed duration of a task without a time limit. The plan therefore expects such tasks to end in launch order.
- */
-export const UNLIMITED_MS = 100 * 365 * 86_400_000;
-
-/** The part of a GPU agent's CPUs and memory that is kept for its GPUs. */
-export const GPU_RESERVE = 0.5;
+import { GPU_RESERVE, UNLIMITED_MS } from '../scheduling-policy.js';
 
 export interface Load {
   readonly amounts: ScalarMilliAmounts;

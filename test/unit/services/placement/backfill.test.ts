@@ -2,7 +2,8 @@
 import { describe, expect, it } from 'vitest';
 import { RoleLimits } from '../../../../src/services/placement/backfill/role-limits.js';
 import { SlotGuard, slotDurationOf } from '../../../../src/services/placement/backfill/slot-guard.js';
-import { Timeline, UNLIMITED_MS } from '../../../../src/services/placement/backfill/timeline.js';
+import { Timeline } from '../../../../src/services/placement/backfill/timeline.js';
+import { UNLIMITED_MS } from '../../../../src/services/placement/scheduling-policy.js';
 import { appSpec } from '../../../sim/services/specs.js';
 
 const size = (given: object) => ({ cpus: 0, mem: 0, disk: 0, gpus: 0, ...given });
