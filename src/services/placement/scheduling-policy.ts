@@ -9,9 +9,9 @@ import { OFFER_REQUEST_LIMITS } from '../../wire/offer-requests.js';
 /** The filter of a declined offer. It can be long, because new demand revives the role. */
 export const REFUSE_SECONDS = 120;
 /** How long an undecided offer is retained, so that new demand can use it without a REVIVE. */
-export const OFFER_HOLD_MS = 5_000;
+export const OFFER_RETENTION_MS = 5_000;
 /** How long, plus the REVIVE interval, an offer for a due slot is retained, because its other offers arrive separately. */
-export const SLOT_HOLD_MS = 250;
+export const SLOT_RETENTION_MS = 250;
 /** The unused offers that are retained while REVIVE is rate-limited, since no other framework can use them meanwhile. */
 export const MAX_SPARE_OFFERS = 200;
 /** How long a new connection waits for the list of agents, whose length decides whether roles request offers. */

@@ -40,7 +40,7 @@ interface Skipped {
   readonly at: number;
   /** How long the work had waited by then. */
   readonly waitedMs: number;
-  /** True if the claim held back other work in vain. */
+  /** True if the claim throttled other work in vain. */
   readonly wasCostly: boolean;
   readonly status: claims.ClaimStatus | undefined;
 }
@@ -128,26 +128,26 @@ export class ClaimManager implements ClaimHandler {
   }
 
   readFacts(context: ServicesContext, role: string): (candidate: ClaimCandidate) => ClaimFacts {
-    const isHeldBack = this.#readThrottle(context, role);
+    const isThrottled = this.#readThrottle(context, role);
     return (candidate) => {
       const { key, nodes } = candidate;
       const claim = this.#find(role, key);
       const lacksClaims = this.#unsupported !== undefined || (!this.isSupported && claim?.error !== undefined);
-      if (isHeldBack(candidate) || (nodes !== undefined && lacksClaims)) return { refusal: 'always' };
+      if (isThrottled(candidate) || (nodes !== undefined && lacksClaims)) return { refusal: 'always' };
       const status = this.#skipped.get(key)?.status ?? (claim && statusForPlanOf(claim));
       const isAtLimit = claim !== undefined && status?.state === 'WAITING' && status.reason === 'QUOTA_LIMIT';
       return { ...factsOf(status), isThrottling: isAtLimit || claim?.throttle.isActive === true };
     };
   }
 
-  /** Returns a predicate for whether the role's throttle holds a candidate back. Call it in queue order. */
+  /** Returns a predicate for whether the role's throttle blocks a candidate. Call it in queue order. */
   #readThrottle(context: ServicesContext, role: string): (candidate: ClaimCandidate) => boolean {
     const throttling = this.#roleClaimOf(context, role);
     let isBehind = false;
     return ({ isApp, key, spec }) => {
-      const isHeldBack = isBehind && isApp !== true && (throttling?.limited?.some((name) => spec[name] > 0) ?? true);
+      const isThrottled = isBehind && isApp !== true && (throttling?.limited?.some((name) => spec[name] > 0) ?? true);
       isBehind ||= key === throttling?.key && throttling.maxRunTasks === 0;
-      return isHeldBack;
+      return isThrottled;
     };
   }
 
@@ -195,7 +195,7 @@ export class ClaimManager implements ClaimHandler {
   }
 
   /**
-   * After a reconnection, holds back the runs behind a waiting gang, because no plan can protect the gang until the
+   * After a reconnection, throttles the runs behind a waiting gang, because no plan can protect the gang until the
    * agents are known.
    */
   #updateRecovery(context: ServicesContext): void {
@@ -277,14 +277,14 @@ export class ClaimManager implements ClaimHandler {
       (key) => context.options.jobs?.queue.candidateOf(role, key) ?? [],
     );
     const selected: Claimant[] = [];
-    const isHeldBack = this.#readThrottle(context, role);
+    const isThrottled = this.#readThrottle(context, role);
     const ahead: { candidate: ClaimCandidate; pool: readonly SchedulerAgent[] }[] = [];
     for (const candidate of [...apps, ...runs].sort((a, b) => b.priority - a.priority)) {
       const { key, nodes = 1, profile } = candidate;
       if (selected.length === this.#maxClaims) break;
       // Skip a throttled candidate, because its claim would hold quota that the work ahead waits for. The first
       // claimant is never skipped, because after a reconnection any claim's response ends the throttle.
-      if (isHeldBack(candidate) && selected.length > 0) continue;
+      if (isThrottled(candidate) && selected.length > 0) continue;
       const pool = this.#plans.loads.poolOf(context, profile, nodes);
       const known = this.#find(role, key);
       const { isPreempting } = factsOf(known?.status);
@@ -533,7 +533,7 @@ function firstByRole(apps: readonly ClaimCandidate[], accepts: (app: ClaimCandid
 }
 
 /**
- * Whether the work is still waiting. That includes a run held by its account's limit, because otherwise a refused run
+ * Whether the work is still waiting. That includes a run blocked by its account's limit, because otherwise a refused run
  * would claim again at once.
  */
 function isWaiting({ jobs, options }: ServicesContext, candidate: ClaimCandidate): boolean {

@@ -1,5 +1,5 @@
 /**
- * Holds offers and runs placement passes (DESIGN.md). Unused offers are declined.
+ * Retains offers and runs placement passes (DESIGN.md). Unused offers are declined.
  *
  * Invariant: an offer is accepted or declined once, and never after a reconnection.
  */
@@ -19,11 +19,11 @@ import {
   MAX_OFFERS,
   MAX_SPARE_OFFERS,
   MIN_INSTANCES_PER_APP,
-  OFFER_HOLD_MS,
+  OFFER_RETENTION_MS,
   REFUSE_SECONDS,
   RESUME_FRACTION,
   SLICES_PER_STEP,
-  SLOT_HOLD_MS,
+  SLOT_RETENTION_MS,
   TASKS_PER_STEP,
 } from '../../placement/scheduling-policy.js';
 import { isVolumeUnfilled } from '../state/volume-sets.js';
@@ -48,7 +48,7 @@ import { listVolumeClaimCandidates } from './volume-claims.js';
 
 const NO_DEMAND: OfferDemand = { roles: [], key: '' };
 
-interface HeldOffer {
+interface OutstandingOffer {
   readonly offer: mesos.Offer;
   /** When the offer is declined, in monotonic ms. */
   readonly until: number;
@@ -66,7 +66,7 @@ interface Pass extends MergedOffers {
   accepting?: readonly (readonly [offerId: string, tasks: readonly PlacedTask[]])[];
   result?: PlacementResult;
   /** True if a launch limit left offers undecided although instances are waiting. */
-  isHeldBack?: boolean;
+  isThrottled?: boolean;
 }
 
 export class OfferManager implements OfferHandler {
@@ -78,10 +78,10 @@ export class OfferManager implements OfferHandler {
     ].sort(compareRanks),
   );
   /** Outstanding offers by id, in order of arrival. */
-  readonly #held = new Map<string, HeldOffer>();
-  /** Ids of held offers that have not been matched against the current demand. */
+  readonly #outstanding = new Map<string, OutstandingOffer>();
+  /** Ids of outstanding offers that have not been matched against the current demand. */
   #fresh = new Set<string>();
-  /** The offers that are held for due slots, and until when. They join every pass. */
+  /** The offers that are retained for due slots, and until when. They join every pass. */
   readonly #forSlots = new Map<string, number>();
   readonly #demand = new RoleDemandTracker();
   /** Undefined while roles take the offers of all agents, as in a small cluster or under a leader before 0.4.0. */
@@ -95,7 +95,7 @@ export class OfferManager implements OfferHandler {
   /** True while the launch limit stops all matching. */
   #isFull = false;
   #sequence = 0;
-  /** True if all held offers must be matched again. */
+  /** True if all outstanding offers must be matched again. */
   #hasNewDemand = false;
   /** The roles in which a pass has tried to place secrets, files or a scope since `reconsiderOffersForCapabilities` was last called. */
   readonly #rolesNeedingCapabilities = new Set<string>();
@@ -106,7 +106,7 @@ export class OfferManager implements OfferHandler {
       const offer = withLentResources(original);
       this.#requester?.offered(offer);
       if (!unused.has(original)) continue;
-      this.#held.set(offer.id.value, { offer, until: context.now.monotonicMs + OFFER_HOLD_MS });
+      this.#outstanding.set(offer.id.value, { offer, until: context.now.monotonicMs + OFFER_RETENTION_MS });
       if (this.#requester === undefined) this.#fresh.add(offer.id.value);
     }
   }
@@ -116,7 +116,7 @@ export class OfferManager implements OfferHandler {
   }
 
   rescinded(offerId: string): void {
-    this.#held.delete(offerId);
+    this.#outstanding.delete(offerId);
     this.#fresh.delete(offerId);
   }
 
@@ -125,14 +125,14 @@ export class OfferManager implements OfferHandler {
     this.#leaderHasRequests = hasRequests;
     this.#requester = undefined;
     this.#pass = undefined;
-    this.#held.clear();
+    this.#outstanding.clear();
     this.#fresh.clear();
     this.#demand.restart(hasBudgets);
     this.claims.restart();
   }
 
   /**
-   * Updates an app's demand after its instances or definition changed. New demand is matched against all held offers.
+   * Updates an app's demand after its instances or definition changed. New demand is matched against all outstanding offers.
    */
   appChanged(context: ServicesContext, appId: string): void {
     const appEntry = context.state.appEntry(appId);
@@ -150,7 +150,7 @@ export class OfferManager implements OfferHandler {
     this.plans.loads.appPreempted(appId, agentId);
   }
 
-  /** Re-evaluates held offers and revives declined ones, because the reason for declining them may no longer apply. */
+  /** Re-evaluates outstanding offers and revives declined ones, because the reason for declining them may no longer apply. */
   reconsiderOffers(roles: Iterable<string> = this.#demand.roles): void {
     this.#hasNewDemand = true;
     this.#askAgain(roles);
@@ -204,19 +204,19 @@ export class OfferManager implements OfferHandler {
   run(context: ServicesContext): boolean {
     if (!context.state.framework.isConnected) return false;
     this.#requester ??= this.#createRequester(context);
-    if (this.#requester === undefined) this.#selectHeldOffers(context);
+    if (this.#requester === undefined) this.#selectOutstandingOffers(context);
     else this.#selectRequestedOffers(context, this.#requester);
     if (this.#pass === undefined && !this.#isFull) this.#plan(context);
     this.claims.run(context);
     const changedApps = context.changed.size;
     const hasPass = this.#pass !== undefined || this.#isPassDue;
-    if (this.#pass === undefined && this.#demand.isEmpty) this.#spareOrDecline(context, [...this.#held.keys()]);
+    if (this.#pass === undefined && this.#demand.isEmpty) this.#spareOrDecline(context, [...this.#outstanding.keys()]);
     else if (hasPass) this.#compare(context);
     if (this.#pass === undefined && !this.#isFull) this.plans.settle(context);
     if (this.#pass !== undefined || this.#hasNewDemand || this.#isPassDue) return true;
-    const held = this.#held.size;
+    const before = this.#outstanding.size;
     this.#declineOld(context);
-    if (this.#requester !== undefined) return hasPass || this.#held.size < held;
+    if (this.#requester !== undefined) return hasPass || this.#outstanding.size < before;
     const agentListMs = this.#leaderHasRequests && !context.state.hasAgentList ? AGENT_LIST_MS : 0;
     if (context.connectedForMs < agentListMs) context.stepAt(context.connectedAtMs + agentListMs);
     // If apps have just launched, postpone REVIVE and SUPPRESS until the next step has reconciled them and their demand
@@ -229,12 +229,12 @@ export class OfferManager implements OfferHandler {
     return (this.#fresh.size > 0 && !this.#isFull) || (this.#requester?.readyRoles.size ?? 0) > 0;
   }
 
-  /** Roles begin to request offers once the cluster has more agents than a pass should hold. */
+  /** Roles begin to request offers once the cluster has more agents than a pass should compare. */
   #createRequester(context: ServicesContext): OfferRequester | undefined {
     const isLarge = context.state.agents.size >= (context.options.minAgentsForRequests ?? MAX_OFFERS);
     if (!this.#leaderHasRequests || !isLarge || this.#pass !== undefined) return undefined;
     this.#throttle(context, 0);
-    this.#decline(context, [...this.#held.keys()], 0);
+    this.#decline(context, [...this.#outstanding.keys()], 0);
     return new OfferRequester(context, {
       demand: this.#demand,
       spreads: this.#spreads,
@@ -245,9 +245,9 @@ export class OfferManager implements OfferHandler {
   }
 
   /** Each offer is matched against all waiting work once, and again only when new demand appears. */
-  #selectHeldOffers(context: ServicesContext): void {
+  #selectOutstandingOffers(context: ServicesContext): void {
     this.#updateThrottle(context);
-    if (this.#hasNewDemand) this.#fresh = new Set(this.#held.keys());
+    if (this.#hasNewDemand) this.#fresh = new Set(this.#outstanding.keys());
     this.#hasNewDemand = false;
   }
 
@@ -259,7 +259,7 @@ export class OfferManager implements OfferHandler {
     if (this.#pass !== undefined) return;
     const { readyRoles } = requester;
     const unwanted: string[] = [];
-    for (const [id, { offer }] of this.#held) {
+    for (const [id, { offer }] of this.#outstanding) {
       if (readyRoles.has(roleOf(offer))) this.#fresh.add(id);
       else if (!requester.hasRole(roleOf(offer))) unwanted.push(id);
     }
@@ -278,7 +278,7 @@ export class OfferManager implements OfferHandler {
     const isComplete = this.#fresh.size === 0 || this.#requester !== undefined;
     const ids = isComplete ? this.#fresh : new Set([...this.#fresh, ...this.#forSlots.keys()]);
     return mergeOffers(
-      [...ids].flatMap((id) => this.#held.get(id)?.offer ?? []),
+      [...ids].flatMap((id) => this.#outstanding.get(id)?.offer ?? []),
       (role) => this.plans.byRole.has(role),
     );
   }
@@ -301,7 +301,7 @@ export class OfferManager implements OfferHandler {
     this.#isFull = launching >= maxLaunching;
   }
 
-  /** Returns how many waiting instances of a configuration enter a pass. The launch limit would hold back the rest anyway. */
+  /** Returns how many waiting instances of a configuration enter a pass. The launch limit would delay the rest anyway. */
   instancesPerPass({ maxLaunching }: ServicesContext): number {
     return Math.max(MIN_INSTANCES_PER_APP, Math.ceil((2 * maxLaunching) / Math.max(1, this.#demand.count)));
   }
@@ -375,7 +375,7 @@ export class OfferManager implements OfferHandler {
     this.#acceptGangs(context, placedDemands, byOffer);
     pass.result = result;
     pass.accepting = [...byOffer];
-    pass.isHeldBack = new Set(result.placed.map(({ offerId }) => offerId)).size + result.unused.length < pass.compared;
+    pass.isThrottled = new Set(result.placed.map(({ offerId }) => offerId)).size + result.unused.length < pass.compared;
     const unused = this.#keepForSlots(context, pass, new Set(result.unused));
     if (result.placed.length === 0) this.#decline(context, unused);
     else {
@@ -395,13 +395,13 @@ export class OfferManager implements OfferHandler {
     }
   }
 
-  /** Reports a pass to the plans, and holds the unused offers that due slots need. Returns the ids of the others. */
+  /** Reports a pass to the plans, and retains the unused offers that due slots need. Returns the ids of the others. */
   #keepForSlots(
     context: ServicesContext,
     { allowsGangs, offers, plans }: Pass,
     unusedIds: Set<string>,
   ): readonly string[] {
-    const until = context.now.monotonicMs + SLOT_HOLD_MS + reviveIntervalMs(context);
+    const until = context.now.monotonicMs + SLOT_RETENTION_MS + reviveIntervalMs(context);
     for (const [role, guard] of plans) {
       const unused = offers.filter((offer) => roleOf(offer) === role && unusedIds.has(offer.id.value));
       const awaited = this.plans.byRole.get(role)?.finishPass(guard, amountsByAgent(unused, role), allowsGangs);
@@ -435,8 +435,8 @@ export class OfferManager implements OfferHandler {
   }
 
   #launchable(context: ServicesContext, offerId: string, placed: readonly PlacedTask[]): readonly PlacedTask[] {
-    const isHeld = this.#partsOf(offerId).every((id) => this.#held.has(id));
-    return isHeld ? selectLaunchable(context, placed) : [];
+    const isOutstanding = this.#partsOf(offerId).every((id) => this.#outstanding.has(id));
+    return isOutstanding ? selectLaunchable(context, placed) : [];
   }
 
   /**
@@ -458,7 +458,7 @@ export class OfferManager implements OfferHandler {
       const left = pass.offers.flatMap(({ id }) => this.#partsOf(id.value)).filter((id) => !this.#forSlots.has(id));
       this.#decline(context, left, 0);
       this.#requester.endPass(pass.demands, pass.result, (id) => this.#partsOf(id));
-    } else if (pass.isHeldBack === true) this.#throttle(context, context.launching);
+    } else if (pass.isThrottled === true) this.#throttle(context, context.launching);
     this.#pass = undefined;
   }
 
@@ -476,24 +476,24 @@ export class OfferManager implements OfferHandler {
     recordPlacements(context, tasks);
     const launches = tasks.map((task) => withExpectedVolumes(context, task));
     const accept = buildAccept(launches, (id) => this.#partsOf(id));
-    for (const id of accept.offerIds) this.#held.delete(id);
+    for (const id of accept.offerIds) this.#outstanding.delete(id);
     context.outbox.push(accept);
   }
 
   /**
-   * Holds unused offers until the next REVIVE is allowed, and declines the rest. Otherwise a rolling update would wait
+   * Retains unused offers until the next REVIVE is allowed, and declines the rest. Otherwise a rolling update would wait
    * a second for each instance.
    */
   #spareOrDecline(context: ServicesContext, offerIds: readonly string[]): void {
     const others: string[] = [];
     let spare = this.#requester === undefined ? MAX_SPARE_OFFERS : 0;
     for (const id of offerIds) {
-      const held = this.#held.get(id);
-      if (held === undefined) continue;
-      const until = Math.min(held.until, this.#demand.nextReviveMs(context, roleOf(held.offer)));
+      const outstanding = this.#outstanding.get(id);
+      if (outstanding === undefined) continue;
+      const until = Math.min(outstanding.until, this.#demand.nextReviveMs(context, roleOf(outstanding.offer)));
       if (until <= context.now.monotonicMs || spare-- <= 0) others.push(id);
       else {
-        this.#held.set(id, { ...held, until });
+        this.#outstanding.set(id, { ...outstanding, until });
         this.#fresh.delete(id);
       }
     }
@@ -503,11 +503,11 @@ export class OfferManager implements OfferHandler {
   #declineOld(context: ServicesContext): void {
     const old: string[] = [];
     for (const [id, until] of this.#forSlots) {
-      if (!this.#held.has(id)) this.#forSlots.delete(id);
+      if (!this.#outstanding.has(id)) this.#forSlots.delete(id);
       else if (until > context.now.monotonicMs) context.stepAt(until);
       else old.push(id);
     }
-    for (const [id, { until }] of this.#held) {
+    for (const [id, { until }] of this.#outstanding) {
       if (until > context.now.monotonicMs) {
         context.stepAt(until);
         break;
@@ -519,7 +519,7 @@ export class OfferManager implements OfferHandler {
   }
 
   #decline(context: ServicesContext, offerIds: readonly string[], refuseSeconds = REFUSE_SECONDS): void {
-    const left = offerIds.filter((id) => this.#held.delete(id));
+    const left = offerIds.filter((id) => this.#outstanding.delete(id));
     for (const id of left) this.#fresh.delete(id);
     if (left.length > 0) context.outbox.push({ type: 'now', kind: 'decline', offerIds: left, refuseSeconds });
   }

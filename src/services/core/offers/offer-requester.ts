@@ -261,7 +261,7 @@ export class OfferRequester {
     });
   }
 
-  /** Whether a group of runs takes part in the pass. A claimant always does, because it may hold back the others. */
+  /** Whether a group of runs takes part in the pass. A claimant always does, because it may throttle the others. */
   admitsRuns(role: string, key: string, claim: RoleClaim | undefined): boolean {
     return key === claim?.key || this.#roles.get(role)?.admitsRuns(key) === true;
   }

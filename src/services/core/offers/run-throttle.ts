@@ -1,5 +1,5 @@
 /**
- * Holds back the runs behind a claimant. The leader holds no resources for a role that is at its limit or above its
+ * Throttles the runs behind a claimant. The leader holds no resources for a role that is at its limit or above its
  * fair share, and the role's own small runs could keep it there forever. So no later run starts until the claim is
  * served. The role's task count is then capped at that level, because the leader would drop the held resources if it
  * rose. No throttle applies if the plan already accounts for the wait for a limit.

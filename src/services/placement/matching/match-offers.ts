@@ -43,7 +43,7 @@ class Pass {
   readonly #items: QueueItem[] = [];
   readonly #queue = new PriorityQueue<QueueItem>();
   /** The items that have a suitable offer, but have reached a launch limit. */
-  readonly #heldBack = new Set<QueueItem>();
+  readonly #deferred = new Set<QueueItem>();
   /** The items with unplaced tasks that share the launch limit. */
   readonly #competing = new Set<QueueItem>();
   readonly #placed: PlacedTask[] = [];
@@ -129,7 +129,7 @@ class Pass {
       if (item.isBound) item.advance();
       return item.isBound;
     }
-    if (this.#holdBack(item)) return false;
+    if (this.#defer(item)) return false;
     markOfferUsed(offer);
     const values = constraintValuesOf(offer.agentProperties, item.fields);
     this.#record(item, placeOnOffer(item, offer, values, this.#input), offer);
@@ -138,17 +138,17 @@ class Pass {
 
   /** A gang that starts below the launch limit may exceed it, because it cannot be split. */
   *#placeGang(gang: QueueItem, pool: OfferPool): Slices {
-    if (this.#holdBack(gang)) return;
+    if (this.#defer(gang)) return;
     const offers = pool.listForRun(gang).filter((offer) => this.#suits(gang, offer));
     for (const member of yield* placeGang(gang.demand, offers, this.#input)) this.#record(gang, member);
   }
 
   /** Sets the item aside if it has reached a launch limit, and returns whether it has. */
-  #holdBack(item: QueueItem): boolean {
+  #defer(item: QueueItem): boolean {
     const { maxLaunching } = this.#input;
     const isLimited =
       this.#launching >= maxLaunching || (this.#competing.size > 1 && item.launching >= maxLaunching / 2);
-    if (isLimited) this.#heldBack.add(item);
+    if (isLimited) this.#deferred.add(item);
     return isLimited;
   }
 
@@ -164,7 +164,7 @@ class Pass {
     this.#input.plans?.get(spec.role)?.placed(item.demand, task.place.agentId);
     if (positions !== undefined) this.#runTasks.set(spec.role, (this.#runTasks.get(spec.role) ?? 0) + 1);
     if (item.left > 0 || !this.#competing.delete(item) || this.#competing.size > 1) return;
-    for (const last of this.#competing) if (this.#heldBack.delete(last)) this.#queue.push(last);
+    for (const last of this.#competing) if (this.#deferred.delete(last)) this.#queue.push(last);
   }
 
   #suits(item: QueueItem, offer: OpenOffer): boolean {
@@ -200,16 +200,16 @@ class Pass {
   }
 
   *result(): Slices<PlacementResult> {
-    const held = [...new Map(Array.from(this.#heldBack, ({ profile }) => [profile.key, profile])).values()];
+    const deferred = [...new Map(Array.from(this.#deferred, ({ profile }) => [profile.key, profile])).values()];
     const unused = this.#offers.filter(
-      (offer) => offer.taken === 0 && !held.some((profile) => fitsOffer(profile, offer, this.#input.region)),
+      (offer) => offer.taken === 0 && !deferred.some((profile) => fitsOffer(profile, offer, this.#input.region)),
     );
     const analyzer = new RejectionAnalyzer(this.#offers, this.#input);
     const examples = new Map<string, readonly UnusedOffer[]>();
     const rejects = new Map(this.#residents?.rejects);
     const skippedForSpread = new Map<string, ReadonlyMap<string, ConstraintValues>>();
     for (const item of this.#items) {
-      if (item.isBound ? item.rejected.length === 0 : item.left === 0 || this.#heldBack.has(item)) continue;
+      if (item.isBound ? item.rejected.length === 0 : item.left === 0 || this.#deferred.has(item)) continue;
       const found = item.isBound ? summarizeRejectedOffers(item.rejected) : analyzer.of(item);
       rejects.set(item.id, found.summary);
       examples.set(item.id, found.examples);

@@ -12,8 +12,16 @@ type Relation = readonly [rule: string, smaller: number, larger: number];
 
 it.for<Relation>([
   ['a spread outwaits a rate-limited REVIVE', MAX_REVIVE_INTERVAL_MS, policy.SPREAD_WAIT_MS],
-  ['a due slot outwaits a REVIVE and its retained offers', MAX_REVIVE_INTERVAL_MS + policy.SLOT_HOLD_MS, OFFER_WAIT_MS],
-  ['an offer outlasts its wait for a slot', MAX_REVIVE_INTERVAL_MS + policy.SLOT_HOLD_MS, policy.OFFER_HOLD_MS],
+  [
+    'a due slot outwaits a REVIVE and its retained offers',
+    MAX_REVIVE_INTERVAL_MS + policy.SLOT_RETENTION_MS,
+    OFFER_WAIT_MS,
+  ],
+  [
+    'an offer outlasts its wait for a slot',
+    MAX_REVIVE_INTERVAL_MS + policy.SLOT_RETENTION_MS,
+    policy.OFFER_RETENTION_MS,
+  ],
   ['incomplete holds slow REVIVE down', MAX_REVIVE_INTERVAL_MS, policy.HOLDING_REVIVE_INTERVAL_MS],
   ['spare offers fit in one pass', policy.MAX_SPARE_OFFERS, policy.MAX_OFFERS],
   ['requests survive one lost renewal', 2 * policy.RENEW_MS, OFFER_REQUEST_LIMITS.lifetimeMs],
