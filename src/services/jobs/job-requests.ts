@@ -62,7 +62,7 @@ type RunJob = Extract<JobChange, { readonly type: 'run-job' }>;
 type StopRun = Extract<JobChange, { readonly type: 'stop-run' }>;
 type RetryRun = Extract<JobChange, { readonly type: 'retry-run' }>;
 type RunRequest = RunOverrides &
-  Pick<RunJob, 'account' | 'after' | 'boundRoles' | 'isAttached' | 'isHeld' | 'leaseSeconds'> & {
+  Pick<RunJob, 'account' | 'after' | 'boundRoles' | 'isAttached' | 'isSuspended' | 'leaseSeconds'> & {
     readonly rest?: ArrayRest | undefined;
     /** The run whose overrides a retry reuses. */
     readonly retried?: Run | undefined;
@@ -403,7 +403,7 @@ function prepareRun(
     boundRoles,
     env,
     isAttached,
-    isHeld,
+    isSuspended,
     leaseSeconds,
     rest,
     retried,
@@ -466,7 +466,7 @@ function prepareRun(
     ...authorField(author, account),
     ...(isAttached === true ? { isAttached } : {}),
     leaseSeconds,
-    ...(isHeld && { hold: { since: now, account } }),
+    ...(isSuspended && { hold: { since: now, account } }),
     dueAt: now,
     startBy: now + own.maxLaunchDelaySeconds * 1000,
   });

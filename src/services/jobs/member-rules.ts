@@ -56,15 +56,15 @@ export function countStartableMembers(run: Run, table: MemberTable, now: number)
   const [set, isPaused] = [table.of(run), table.limit.isPaused(run)];
   const { active, total, waiting } = set.counts;
   if (waiting === 0 || mustStopMembers(run, set) || (isGang(run) && run.state !== 'waiting')) return { ready: 0 };
-  if (isGang(run)) return isPaused ? { ready: 0, hold: { type: 'task-limit' } } : { ready: total };
+  if (isGang(run)) return isPaused ? { ready: 0, blocker: { type: 'task-limit' } } : { ready: total };
   const limit = Math.min(set.indexes.maxActive ?? MAX_LIVE_INDEXES, MAX_LIVE_INDEXES);
-  if (active >= limit) return { ready: 0, hold: { type: 'array-limit', limit } };
+  if (active >= limit) return { ready: 0, blocker: { type: 'array-limit', limit } };
   const delays = Array.from(set.delayed.values(), (member) => backoffLeftMs(member, now)).filter((ms) => ms > 0);
   const fresh = isPaused ? 0 : Math.min(countFreshMembers(run, set), MAX_LIVE_INDEXES - set.live.size);
   const count = Math.min(set.waiting.size - delays.length + fresh, limit - active);
   if (count > 0) return { ready: Math.min(count, Math.max(0, MAX_STARTING_INDEXES - set.starting.size)) };
   const until = now + Math.min(...delays);
-  return { ready: 0, hold: delays.length === 0 ? { type: 'task-limit' } : { type: 'backoff', until } };
+  return { ready: 0, blocker: delays.length === 0 ? { type: 'task-limit' } : { type: 'backoff', until } };
 }
 
 /** Returns up to `limit` of the startable members, lowest index first. */

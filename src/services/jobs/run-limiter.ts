@@ -10,7 +10,7 @@ import type { JobSchedulerContext } from '../core/protocol/job-hooks.js';
 import { type ClusterCapacity, SCALAR_NAMES } from '../placement/capacity.js';
 import { resourceProfileOf } from '../placement/resource-profile.js';
 import { hasWaitingTask, queuedAtOf, type Run } from '../records/jobs.js';
-import type { RunHold, WaitReason } from '../records/queues.js';
+import type { RunBlocker, WaitReason } from '../records/queues.js';
 import { priorityOf } from '../spec/priority.js';
 import type { JobTable } from './job-table.js';
 import { countStartableMembers } from './member-rules.js';
@@ -19,7 +19,7 @@ import type { RunCounts } from './run-queue.js';
 
 /** One account's limit of one resource in one role. */
 interface Budget {
-  readonly hold: Extract<RunHold, { readonly type: 'account-limit' }>;
+  readonly blocker: Extract<RunBlocker, { readonly type: 'account-limit' }>;
   /** The number of runs that need it, and the amount that their live tasks use. */
   runs: number;
   usedMilli: number;
@@ -39,7 +39,7 @@ interface Entry {
   /** Sequence number of the claim refusal that blocks the run. The latest sorts last, so refused runs take turns. */
   refusal?: number | undefined;
   admitted: number;
-  hold?: WaitReason | undefined;
+  blocker?: WaitReason | undefined;
 }
 
 interface Account {
@@ -76,12 +76,12 @@ export class RunLimiter {
     this.#changed.clear();
   }
 
-  /** Records a change of an active run. `hold` is a reason other than a limit for which its tasks cannot start. */
-  update(run: Run, hold: RunHold | undefined, host: JobSchedulerContext): void {
+  /** Records a change of an active run. `blocker` is a reason other than a limit for which its tasks cannot start. */
+  update(run: Run, blocker: RunBlocker | undefined, host: JobSchedulerContext): void {
     const live = run.members?.active ?? Number(run.place !== undefined);
-    const ready = Number(hold === undefined && hasWaitingTask(run));
+    const ready = Number(blocker === undefined && hasWaitingTask(run));
     const ofMembers = ready > 0 && run.members && countStartableMembers(run, this.table.members, host.now.unixMs);
-    const counts = { live, ready, hold, ...ofMembers };
+    const counts = { live, ready, blocker, ...ofMembers };
     const needs = this.#needsOf(run, host);
     const account = this.#accounts.get(run.account);
     if (needs.length === 0 || account === undefined) {
@@ -157,16 +157,16 @@ export class RunLimiter {
     // The entries are almost sorted already, so sorting takes about linear time.
     if (account.isSorted !== true) line.sort(compareEntries);
     account.isSorted = true;
-    for (const budget of budgets.values()) budget.leftMilli = toMilli(budget.hold.limit) - budget.usedMilli;
+    for (const budget of budgets.values()) budget.leftMilli = toMilli(budget.blocker.limit) - budget.usedMilli;
     const common = [...budgets.values()].filter(({ runs }) => runs === line.length);
     const undecided = new Set(open);
     open.clear();
     const decide = (entry: Entry) => {
-      const { admitted, hold } = entry;
+      const { admitted, blocker } = entry;
       undecided.delete(entry);
       admit(entry);
       if (entry.admitted > 0) open.add(entry);
-      if (entry.admitted !== admitted || entry.hold !== hold) this.#publish(entry, host);
+      if (entry.admitted !== admitted || entry.blocker !== blocker) this.#publish(entry, host);
     };
     for (const entry of line) {
       if (entry.counts.ready === 0) continue;
@@ -178,8 +178,8 @@ export class RunLimiter {
     for (const entry of undecided) if (entry.counts.ready > 0) decide(entry);
   }
 
-  #publish({ admitted, counts, hold, run }: Entry, host: JobSchedulerContext): void {
-    this.table.queue.update(run, counts.ready === 0 ? counts : { ...counts, ready: admitted, hold }, host);
+  #publish({ admitted, counts, blocker, run }: Entry, host: JobSchedulerContext): void {
+    this.table.queue.update(run, counts.ready === 0 ? counts : { ...counts, ready: admitted, blocker }, host);
   }
 
   #needsOf({ account: name, spec: { run } }: Run, host: JobSchedulerContext): Entry['needs'] {
@@ -195,7 +195,7 @@ export class RunLimiter {
         };
         const key = `${role} ${resource}`;
         const budget = account.budgets.get(key) ?? {
-          hold: { type: 'account-limit', role, resource, limit },
+          blocker: { type: 'account-limit', role, resource, limit },
           runs: 0,
           usedMilli: 0,
           leftMilli: 0,
@@ -222,7 +222,7 @@ function needsKeyOf({ spec }: Run): string {
 function findObstacle({ needs, run: { id, spec } }: Entry, host: JobSchedulerContext): WaitReason | undefined {
   const { nodes, role } = spec.run;
   return (
-    needs.find(({ budget, milli }) => milli * (nodes ?? 1) > toMilli(budget.hold.limit))?.budget.hold ??
+    needs.find(({ budget, milli }) => milli * (nodes ?? 1) > toMilli(budget.blocker.limit))?.budget.blocker ??
     host.capacity.whyTooFewAgents(resourceProfileOf(taskTemplateOf(spec)), host.now.unixMs, nodes) ??
     // The empty key matches no claim, so this returns a reason only if the leading master does not support claims.
     host.claims.reasonOf({ id, key: '', nodes, role })
@@ -247,7 +247,7 @@ function admit(entry: Entry): void {
   const { counts, needs, obstacle, run } = entry;
   const { nodes = 1 } = run.spec.run;
   const lacking = needs.find(({ budget, milli }) => milli * nodes > budget.leftMilli);
-  entry.hold = lacking && (obstacle ?? lacking.budget.hold);
+  entry.blocker = lacking && (obstacle ?? lacking.budget.blocker);
   entry.admitted = lacking
     ? 0
     : Math.min(counts.ready, ...needs.map(({ budget, milli }) => Math.floor(budget.leftMilli / milli)));

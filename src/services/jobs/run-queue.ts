@@ -37,7 +37,7 @@ export interface RunCounts {
   /** The number of tasks that are placed and have not terminated. */
   readonly live: number;
   /** Why `ready` is 0 although a task waits. */
-  readonly hold?: WaitReason | undefined;
+  readonly blocker?: WaitReason | undefined;
 }
 
 interface Group extends RunGroup {
@@ -85,7 +85,7 @@ export class RunQueue implements QueueView, JobQueueHooks {
   }
 
   /** Records a change of an active run or of its tasks. An increase of `live` is charged as a launch. */
-  update(run: Run, { hold, live, ready }: RunCounts, host: JobSchedulerContext): void {
+  update(run: Run, { blocker, live, ready }: RunCounts, host: JobSchedulerContext): void {
     this.#advanceUsage(host);
     const entry = this.#entries.get(run.id) ?? { run, ready: 0, live: 0, sequence: this.#sequence++ };
     this.#entries.set(run.id, entry);
@@ -99,7 +99,7 @@ export class RunQueue implements QueueView, JobQueueHooks {
     // The exit of a task can make a declined agent eligible.
     if (live < entry.live && hasCountedConstraints(run.spec.run.constraints)) this.demandVersion++;
     if (ready === 0 || isRedefined) this.#leaveGroup(entry);
-    Object.assign(entry, { run, ready, live, hold, avoided });
+    Object.assign(entry, { run, ready, live, blocker, avoided });
     if (ready > 0) this.#joinGroup(entry);
   }
 
@@ -297,7 +297,7 @@ export class RunQueue implements QueueView, JobQueueHooks {
 
   findWithoutPosition(runId: string): QueuedRun | undefined {
     const entry = this.#entries.get(runId);
-    const reason = entry?.group === undefined ? entry?.hold : this.#reasonOf(entry, entry.group);
+    const reason = entry?.group === undefined ? entry?.blocker : this.#reasonOf(entry, entry.group);
     if (entry === undefined || reason === undefined) return undefined;
     const { account, jobId, members, spec } = entry.run;
     const since = queuedAtOf(entry.run);

@@ -22,7 +22,7 @@ import { hasCountedConstraints } from '../placement/counted-constraints.js';
 import type { PlacementDemand } from '../placement/placement.js';
 import type { InstancePlacement } from '../records/instances.js';
 import { hasWaitingTask, isRunBlocked, isRunFinished, isStopping, leaseSecondsOf, type Run } from '../records/jobs.js';
-import type { RunHold } from '../records/queues.js';
+import type { RunBlocker } from '../records/queues.js';
 import { splitMemberId, unitIdFromTaskId } from '../records/run-id.js';
 import { memberIndexesOf } from '../spec/array-indexes.js';
 import { isDeepEqual } from '../spec/configuration.js';
@@ -470,10 +470,10 @@ export class RunTracker {
   #updateQueue(run: Run, host: JobSchedulerContext): void {
     if (isRunFinished(run)) host.gpuFailures.delete(run.id);
     if (isRunFinished(run)) this.limiter.delete(run);
-    else this.limiter.update(run, hasWaitingTask(run) ? this.#findHold(run, host) : undefined, host);
+    else this.limiter.update(run, hasWaitingTask(run) ? this.#findBlocker(run, host) : undefined, host);
   }
 
-  #findHold(run: Run, host: JobSchedulerContext): RunHold | undefined {
+  #findBlocker(run: Run, host: JobSchedulerContext): RunBlocker | undefined {
     const { blockedBy = [], isReplacing, jobId, notBefore = 0, spec } = run;
     if (run.hold !== undefined) return { type: 'held', account: run.hold.account };
     if (isRunBlocked(run)) return { type: 'parent', runIds: blockedBy.map(({ runId }) => runId) };

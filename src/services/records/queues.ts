@@ -70,7 +70,7 @@ export interface QueuedRun {
   readonly role: string;
   /** Sentences about the agents that are avoided because launches failed there. */
   readonly avoidance?: string | undefined;
-  /** Position among the runs of the role, starting at 1. Undefined while the run may not start (`RunHold`). */
+  /** Position among the runs of the role, starting at 1. Undefined while the run may not start (`RunBlocker`). */
   readonly position?: number | undefined;
   /** The account that the run is charged to. Undefined in a cluster without accounts. */
   readonly account?: string | undefined;
@@ -106,7 +106,7 @@ export interface PlannedStart {
 export type TaskSize = Readonly<Record<'cpus' | 'mem' | 'disk' | 'gpus', number>>;
 
 /** Why a run may not start, whatever resources are free. */
-export type RunHold =
+export type RunBlocker =
   /** `account` has suspended the run. */
   | { readonly type: 'held'; readonly account?: string | undefined }
   | { readonly type: 'parent'; readonly runIds: readonly string[] }
@@ -123,7 +123,7 @@ export type RunHold =
 
 /** The first cause that keeps a run waiting. */
 export type WaitReason =
-  | RunHold
+  | RunBlocker
   /**
    * Too few agents are large enough for the run, even when empty. `agents` counts those that are. `suitable` counts the
    * agents that meet the run's constraints, and `largest` is their maximum of each resource.

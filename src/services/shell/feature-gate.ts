@@ -223,5 +223,5 @@ function featuresOfJobChange(change: JobChange, job: JobSpec | undefined): reado
   if (change.type === 'set-priority') return ['priority'];
   if (change.type !== 'run-job' || job === undefined) return [];
   const features = newFeaturesOfRun({ ...job, run: { ...job.run, ...change.settings } }, change.after !== undefined);
-  return change.isHeld ? [...features, RUN_CHANGES_FEATURE] : features;
+  return change.isSuspended ? [...features, RUN_CHANGES_FEATURE] : features;
 }

@@ -173,7 +173,7 @@ describe('a hold', () => {
       type: 'put-job',
       spec: { ...jobSpec([], { ...kind, maxLaunchDelaySeconds: 5 }), id: 'held' },
     });
-    sim.world.answerTo({ type: 'run-job', jobId: 'held', isHeld: true, ...ANN });
+    sim.world.answerTo({ type: 'run-job', jobId: 'held', isSuspended: true, ...ANN });
     sim.takeOver();
     sim.wait(90);
     expect([sim.names, sim.reasonOf('held')]).toEqual([[], { type: 'held', account: 'ann' }]);

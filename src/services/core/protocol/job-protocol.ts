@@ -91,7 +91,7 @@ type JobOperation =
       readonly isAttached?: boolean | undefined;
       readonly leaseSeconds?: number | undefined;
       /** Creates the run with a hold of its own account. */
-      readonly isHeld?: boolean | undefined;
+      readonly isSuspended?: boolean | undefined;
     }
   /** Stops a run or, with `indexes`, only those members of an array run. */
   | { readonly type: 'stop-run'; readonly jobId: string; readonly runId: string; readonly indexes?: string | undefined }

@@ -97,7 +97,7 @@ export function runChangeOf({ id, run }: JobSpec, body: RunRequest): JobChange {
     args,
     env: body.env as Record<string, string> | undefined,
     isAttached,
-    isHeld: body.paused,
+    isSuspended: body.paused,
     leaseSeconds: wholeAmountOf(LEASE, body.lease),
     ...batch,
     ...(body.interactive && { settings: { ...batch.settings, interactive: body.interactive } }),

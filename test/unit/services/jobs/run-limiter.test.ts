@@ -37,7 +37,7 @@ function countReads(length: number): number {
   limiter.delete(runAt(0));
   limiter.update(runAt(length), undefined, host);
   limiter.run(host);
-  const states = Array.from(queued.values(), ({ hold, ready }) => hold?.type ?? ready);
+  const states = Array.from(queued.values(), ({ blocker, ready }) => blocker?.type ?? ready);
   expect(states).toEqual([1, 1, ...Array(length - 2).fill('account-limit')]);
   return reads;
 }
