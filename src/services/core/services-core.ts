@@ -28,7 +28,7 @@ import { handleProjectRequest } from './projects/requests.js';
 import type { JobsView } from './protocol/job-protocol.js';
 import type { ServicesEffect, ServicesEvent } from './protocol/protocol.js';
 import { reconcileChangedApps } from './reconcile/reconcile-loop.js';
-import { recordAcknowledgement, recordForce, setIngresses } from './rollouts/ingress-holds.js';
+import { recordAcknowledgement, recordForce, setIngresses } from './rollouts/ingress-blockers.js';
 import { handleProbeResult } from './status/health.js';
 import { handleStatus } from './status/status-updates.js';
 import { ServicesContext, type ServicesCoreOptions } from './step/context.js';

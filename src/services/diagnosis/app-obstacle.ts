@@ -6,7 +6,7 @@ import { describeFeature } from '../../wire/agent-features.js';
 import { describeNewestCopy } from '../api/messages/copy-messages.js';
 import { adviseOnAwaitedWriter } from '../api/messages/driver-writers.js';
 import { describeFailedCheck, findFailedCheck } from '../api/messages/failed-check.js';
-import { describeIngressHold } from '../api/messages/ingress-loss.js';
+import { describeIngressBlocker } from '../api/messages/ingress-loss.js';
 import { explainMove, explainNetworkWait, explainUnservedClass } from '../api/messages/network-volume-messages.js';
 import { describeOfferRejections, formatFullAgents } from '../api/messages/offer-rejections.js';
 import { adviseOnQuota, formatTaskSize, RESOURCES } from '../api/messages/queue-messages.js';
@@ -127,7 +127,7 @@ const RULES = {
   'deleted-member': findDeletedMember,
   volume: findVolumeObstacle,
   agent: findAgentObstacle,
-  ingress: ({ awaitedIngress }) => awaitedIngress && describeIngressHold(awaitedIngress),
+  ingress: ({ awaitedIngress }) => awaitedIngress && describeIngressBlocker(awaitedIngress),
   dependency: findDependencyObstacle,
   'blocked-update': findBlockedUpdate,
   quota: findQuotaObstacle,

@@ -23,7 +23,7 @@ export function describeIngressLoss({ loss, name }: LostIngress) {
 }
 
 /** Explains why a deployment keeps the instances that the ingress knows. */
-export function describeIngressHold(ingress: KnownIngress) {
+export function describeIngressBlocker(ingress: KnownIngress) {
   const { loss, name } = ingress;
   const { advice, cause } = loss
     ? describeIngressLoss({ ...ingress, loss })

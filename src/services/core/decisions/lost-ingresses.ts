@@ -1,4 +1,4 @@
-/** Decides what a disconnected ingress means for a route: a problem, and a hold on its instances. Pure; times are Unix ms. */
+/** Decides what a disconnected ingress means for a route: a problem, and a wait before its instances stop. Pure; times are Unix ms. */
 
 import { describeIngressLoss } from '../../api/messages/ingress-loss.js';
 import type { App } from '../../records/apps.js';
@@ -16,22 +16,22 @@ const DAY_MS = 24 * 60 * MINUTE_MS;
  * How long a lost ingress is assumed to use its last route table, if it was the route's last. One that has stopped may
  * have restarted with a dead token, of which the scheduler never learns.
  */
-const LAST_HOLD_MS = 7 * DAY_MS;
+const LAST_INGRESS_WAIT_MS = 7 * DAY_MS;
 /** The same if another remains. The failure of a redundant ingress must not stop all rollouts. */
-const REDUNDANT_HOLD_MS = { rejected: DAY_MS, silent: 5 * MINUTE_MS, stopped: 0, 'proxy-down': 0 } as const;
+const REDUNDANT_INGRESS_WAIT_MS = { rejected: DAY_MS, silent: 5 * MINUTE_MS, stopped: 0, 'proxy-down': 0 } as const;
 
 export interface IngressLoss {
   readonly ingress: LostIngress;
   /** True if no connected ingress serves the route. */
   readonly isLast: boolean;
-  readonly holdsUntil: number;
+  readonly blocksUntil: number;
 }
 
 function servesRoute(ingress: KnownIngress, route: RouteAddress, role: string): boolean {
   return ingress.roles?.includes(role) !== false && portOf(route, ingress) !== undefined;
 }
 
-/** Returns the ingresses, connected or lost, that hold the app's rollouts and acknowledge route tables. */
+/** Returns the ingresses, connected or lost, that block the app's rollouts and acknowledge route tables. */
 export function findAcknowledgingIngresses(
   { ingresses }: ServicesView,
   { app, older }: { readonly app: App; readonly older: readonly App[] },
@@ -56,12 +56,12 @@ export function findRouteLosses(
   const isLast = remaining.length === 0;
   return ingresses.lost.filter(serves).flatMap((ingress) => {
     const { holdsRollouts, loss, name, principal } = ingress;
-    // An account that cannot begin a hold cannot end or shorten that of another account either.
+    // An account that cannot begin a wait cannot end or shorten that of another account either.
     const peers = remaining.filter((one) => !holdsRollouts || one.holdsRollouts || one.principal === principal);
     // An ingress that returns with another account, address or ports has a new record.
     const hasReturned = peers.some((one) => one.name === name);
-    const until = loss.at + (peers.length === 0 ? LAST_HOLD_MS : REDUNDANT_HOLD_MS[loss.cause]);
-    return isLast || (!hasReturned && now < until) ? { ingress, isLast, holdsUntil: holdsRollouts ? until : 0 } : [];
+    const until = loss.at + (peers.length === 0 ? LAST_INGRESS_WAIT_MS : REDUNDANT_INGRESS_WAIT_MS[loss.cause]);
+    return isLast || (!hasReturned && now < until) ? { ingress, isLast, blocksUntil: holdsRollouts ? until : 0 } : [];
   });
 }
 

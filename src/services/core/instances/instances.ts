@@ -268,7 +268,7 @@ export function resumeStop(context: ServicesContext, appEntry: AppEntry, stoppin
   else context.setInstanceTimer(stopping.id, drainMsOf(appEntry), () => killInstanceNow(context, appEntry, stopping));
 }
 
-/** The reconciler ends the wait (`rollouts/ingress-holds.ts`). */
+/** The reconciler ends the wait (`rollouts/ingress-blockers.ts`). */
 function beginIngressWait({ changed, state }: ServicesContext, { appId, id }: Instance): void {
   state.ingressWaits.add(appId, id);
   changed.add(appId);

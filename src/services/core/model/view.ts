@@ -75,7 +75,7 @@ export interface ServicesView {
     readonly lost: readonly LostIngress[];
   };
   /** The ingress for which instances wait before they stop, by app id. It is undefined while the wait is as short as usual. */
-  readonly ingressHolds: ReadonlyMap<string, { readonly ingress: KnownIngress | undefined }>;
+  readonly ingressBlockers: ReadonlyMap<string, { readonly ingress: KnownIngress | undefined }>;
   /** `routeRevision` increases whenever an instance leaves the routes and begins to wait. Each scheduler counts from 0. */
   readonly ingressWaits: { readonly routeRevision: number };
   /** The unreachable tasks that may still write to a driver volume, by task id. */

@@ -1,6 +1,6 @@
 /** Helpers shared by the code that applies a release and the code that rolls it back. */
 
-import { describeIngressHold } from '../../api/messages/ingress-loss.js';
+import { describeIngressBlocker } from '../../api/messages/ingress-loss.js';
 import { simplifyFailureMessage } from '../../api/messages/plain-cause.js';
 import { LOOP_FAILURES } from '../../diagnosis/failure-streak.js';
 import { nameOf } from '../../plan/planner.js';
@@ -11,7 +11,7 @@ import { isDeepEqual } from '../../spec/configuration.js';
 import type { ServiceSpec } from '../../spec/project-spec.js';
 import { mustStopBefore } from '../../spec/succession.js';
 import { isRestoredExceptForAgents } from '../decisions/restart-blockers.js';
-import { findIngressHold } from '../rollouts/ingress-holds.js';
+import { findBlockingIngressLoss } from '../rollouts/ingress-blockers.js';
 import { isInventoryConfirmed } from '../state/reservation-inventory.js';
 import { presenceOf } from '../state/reservation-states.js';
 import type { ServicesContext } from '../step/context.js';
@@ -79,9 +79,9 @@ export function awaitIngresses(context: ServicesContext, release: Release): Rele
   const moves = state.ingresses.lost.length === 0 ? [] : listRouteMoves(state, release);
   for (const appEntry of moves.flatMap(({ from }) => state.appEntry(from.id) ?? []))
     for (const instance of appEntry.instances.values()) {
-      const hold = findIngressHold(context, appEntry, instance);
-      if (hold === undefined) continue;
-      const { advice, cause, code } = describeIngressHold(hold.ingress);
+      const blocker = findBlockingIngressLoss(context, appEntry, instance);
+      if (blocker === undefined) continue;
+      const { advice, cause, code } = describeIngressBlocker(blocker.ingress);
       return { code, reason: `The ${cause}.`, advice };
     }
   return undefined;

@@ -51,7 +51,7 @@ export function appFactsOf(view: ServicesView, app: App, now: number): AppFacts 
     isHeldByRestore: isHeldByRestore(view, app),
     stopForJob: stopForJobOf(view, app),
     awaitedAppId: rollout?.state === 'blocked' ? findAwaitedApp(view, rollout.deploymentId) : undefined,
-    awaitedIngress: spec.routes && view.ingressHolds.get(spec.id)?.ingress,
+    awaitedIngress: spec.routes && view.ingressBlockers.get(spec.id)?.ingress,
     awaitedMember: findAwaitedMember(view, app, now),
     awaitedWriter: findAwaitedWriter(view, spec),
     projectUndo: projectUndoOf(view, app),

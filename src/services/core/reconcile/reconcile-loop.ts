@@ -16,7 +16,7 @@ import { queueInstance, removeInstance, stopInstance } from '../instances/instan
 import type { KillReason, ReconcileDecision } from '../model/records.js';
 import { isStoppedForJob } from '../model/releases.js';
 import { advanceDeployment, removeApp } from '../rollouts/deployments.js';
-import { isReplacementStop, reviewIngressWaits, withoutHeldStops } from '../rollouts/ingress-holds.js';
+import { isReplacementStop, reviewIngressWaits, withoutBlockedStops } from '../rollouts/ingress-blockers.js';
 import { advanceRollout } from '../rollouts/rollouts.js';
 import type { AppEntry } from '../state/app-entry.js';
 import { updateReadiness } from '../status/health.js';
@@ -92,7 +92,7 @@ function reconcileOne(context: ServicesContext, appId: string): number {
           reconcileApp({ app, phase, instanceIndex, heldIds, reservations }, MAX_ACTIONS_PER_APP),
         )
       : reconcileAllAgentsApp(context, appEntry, appEntry.slots, MAX_ACTIONS_PER_APP));
-  const { hold, stops } = withoutHeldStops(context, appEntry, keepOldestHomes(appEntry, end));
+  const { blocker, stops } = withoutBlockedStops(context, appEntry, keepOldestHomes(appEntry, end));
   for (const { instance, why } of stops) {
     // Removing an unreachable instance only deletes its record, and its task may still use the job's volume.
     if (instance.phase === 'unreachable' && isStoppedForJob(context.state, app.spec.id)) continue;
@@ -106,7 +106,7 @@ function reconcileOne(context: ServicesContext, appId: string): number {
         isReplacementStop(why) ? 'replacement' : 'graceful',
       );
   }
-  reviewIngressWaits(context, appEntry, hold);
+  reviewIngressWaits(context, appEntry, blocker);
   syncLeaderProbes(context, appEntry);
   const allowed = holdSecondWriters(context, appEntry, launch);
   // Apps whose instances are bound to agents have no per-pass queue limit, so that one agent's instances cannot block

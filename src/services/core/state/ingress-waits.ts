@@ -4,7 +4,7 @@ import { getOrInsert } from '../../../base/get-or-insert.js';
 import type { TimerHandle } from '../../../base/timers.js';
 import type { KnownIngress } from '../../records/routes.js';
 
-export interface IngressHold {
+export interface IngressBlocker {
   readonly ingress: KnownIngress | undefined;
   readonly timer: TimerHandle;
 }

@@ -52,7 +52,7 @@ import { AppEntry, type InstanceListener } from './app-entry.js';
 import { BackendChanges } from './backend-changes.js';
 import { DeletionLog } from './deletion-log.js';
 import { FixedHostPorts } from './fixed-host-ports.js';
-import { type IngressHold, IngressWaits } from './ingress-waits.js';
+import { type IngressBlocker, IngressWaits } from './ingress-waits.js';
 import { LaunchFailures, launchKeyOf } from './launch-failures.js';
 import { listInterimVolumes, listLeftBehindVolumes, mayBeLeftBehind } from './left-behind.js';
 import { findOpenLosses } from './open-losses.js';
@@ -132,7 +132,7 @@ export class ServicesState implements ServicesView {
   readonly traffic = new TrafficStore();
   isTrafficExpiryScheduled = false;
   ingresses: ServicesView['ingresses'] = { since: 0, connected: [], lost: [] };
-  readonly ingressHolds = new Map<string, IngressHold>();
+  readonly ingressBlockers = new Map<string, IngressBlocker>();
   readonly ingressWaits = new IngressWaits();
   readonly secretUsers = new Map<string, SecretUser>();
   readonly agents = new Map<string, KnownAgent>();

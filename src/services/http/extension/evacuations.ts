@@ -1,6 +1,6 @@
 /** The routes with which `agent drain` moves the instances of apps off an agent and follows their progress. */
 
-import { describeIngressHold } from '../../api/messages/ingress-loss.js';
+import { describeIngressBlocker } from '../../api/messages/ingress-loss.js';
 import { explainMove, explainNetworkWait } from '../../api/messages/network-volume-messages.js';
 import type { EvacuatedTask, EvacuationReport } from '../../api/reports.js';
 import type { Permissions } from '../../auth/permissions.js';
@@ -93,8 +93,8 @@ function toNetworkMove(
 }
 
 function describeDelay(view: ServicesView, app: App, now: number): string | undefined {
-  const ingress = view.ingressHolds.get(app.spec.id)?.ingress;
-  return ingress === undefined ? describeMissingInstances(view, app, now) : describeIngressHold(ingress).cause;
+  const ingress = view.ingressBlockers.get(app.spec.id)?.ingress;
+  return ingress === undefined ? describeMissingInstances(view, app, now) : describeIngressBlocker(ingress).cause;
 }
 
 /** Returns the earliest time of the KILL. It is always in the future while the instance waits for an ingress. */

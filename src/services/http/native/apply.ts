@@ -175,7 +175,9 @@ function changeOf(request: ApiRequest, { objects }: Plan, body: PlanRequest): Ap
   const leaseSeconds = wholeAmountOf(LEASE, lease);
   const { view } = request.services;
   // Forcing an unchanged document ends its wait for a lost ingress.
-  const changed = objects.filter(({ change, spec }) => change !== 'none' || (force && view.ingressHolds.has(spec.id)));
+  const changed = objects.filter(
+    ({ change, spec }) => change !== 'none' || (force && view.ingressBlockers.has(spec.id)),
+  );
   const apps = changed.flatMap(({ before, definition, imageDigests, kind, spec }): AppChange[] => {
     if (kind !== 'app') return [];
     const stored = view.apps.get(spec.id);

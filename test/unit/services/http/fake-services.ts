@@ -98,7 +98,7 @@ export class FakeServices implements ActiveScheduler {
       usage: new Map(),
       backupRefusals: new Map(),
       ingresses: { since: 0, connected: [], lost: [] },
-      ingressHolds: new Map(),
+      ingressBlockers: new Map(),
       ingressWaits: { routeRevision: 0 },
       uncheckedVersionOf: () => undefined,
       backupGaps: new Map(),

@@ -18,11 +18,11 @@ import type { ServicesContext } from '../step/context.js';
 
 type Stops = ReconcileDecision['end'];
 
-interface Hold {
+interface Blocker {
   /** Undefined while the wait is too short to be reported. */
   readonly ingress?: KnownIngress;
   /** When the app must be reviewed again, in Unix ms. */
-  readonly holdsUntil: number;
+  readonly blocksUntil: number;
 }
 
 /** An ingress normally acknowledges well within this time. */
@@ -37,7 +37,7 @@ export function setIngresses(context: ServicesContext, all: readonly KnownIngres
   };
   for (const id of state.ingressWaits.acknowledged.keys())
     if (!all.some((one) => one.id === id)) state.ingressWaits.acknowledged.delete(id);
-  for (const appId of state.ingressHolds.keys()) context.changed.add(appId);
+  for (const appId of state.ingressBlockers.keys()) context.changed.add(appId);
 }
 
 export function recordAcknowledgement({ changed, state }: ServicesContext, ingressId: string, revision: number): void {
@@ -50,7 +50,7 @@ export function recordAcknowledgement({ changed, state }: ServicesContext, ingre
 }
 
 /** Returns the loss of an ingress whose last route table has the instance, unless a change was forced since. */
-export function findIngressHold(
+export function findBlockingIngressLoss(
   { now, state }: ServicesContext,
   { app, forcedAt = 0 }: AppEntry,
   instance: Instance,
@@ -59,53 +59,53 @@ export function findIngressHold(
   // The phase begins again when a task returns from being unreachable, but its address stays the same.
   const runningSince = Math.min(instance.phaseSince, instance.task?.startedAt ?? instance.phaseSince);
   return findAppLosses(state, app, now.unixMs).find(
-    ({ holdsUntil, ingress: { loss } }) => now.unixMs < holdsUntil && runningSince <= loss.at && forcedAt < loss.at,
+    ({ blocksUntil, ingress: { loss } }) => now.unixMs < blocksUntil && runningSince <= loss.at && forcedAt < loss.at,
   );
 }
 
-/** Whether a lost ingress holds a stop with this reason. */
+/** Whether a lost ingress blocks a stop with this reason. */
 export function isReplacementStop(why: KillReason): boolean {
   return why === 'rollout' || why === 'maintenance';
 }
 
-/** Returns the stops that may proceed, and the loss that holds the others. */
-export function withoutHeldStops(context: ServicesContext, appEntry: AppEntry, all: Stops) {
-  const holds = all.map(({ instance, why }) =>
-    isReplacementStop(why) ? findIngressHold(context, appEntry, instance) : undefined,
+/** Returns the stops that may proceed, and the loss that blocks the others. */
+export function withoutBlockedStops(context: ServicesContext, appEntry: AppEntry, all: Stops) {
+  const blockers = all.map(({ instance, why }) =>
+    isReplacementStop(why) ? findBlockingIngressLoss(context, appEntry, instance) : undefined,
   );
-  const hold = holds.find(Boolean);
-  if (hold === undefined) return { hold, stops: all };
+  const blocker = blockers.find(Boolean);
+  if (blocker === undefined) return { blocker, stops: all };
   // An `instances: all` app decides again only for the slots that are marked.
   for (const { instance } of all) if (instance.place) appEntry.slots?.dirty.add(instance.place.agentId);
-  return { hold, stops: all.filter((_, i) => holds[i] === undefined) };
+  return { blocker, stops: all.filter((_, i) => blockers[i] === undefined) };
 }
 
 /**
  * Ends the wait of each stopping instance that no ingress uses any more, and records for which ingress the app waits.
- * `ofRunning` is the result of `withoutHeldStops`.
+ * `ofRunning` is the result of `withoutBlockedStops`.
  */
-export function reviewIngressWaits(context: ServicesContext, appEntry: AppEntry, ofRunning: Hold | undefined): void {
+export function reviewIngressWaits(context: ServicesContext, appEntry: AppEntry, ofRunning: Blocker | undefined): void {
   const { changed, now, state, timers } = context;
   const { id } = appEntry.app.spec;
   const waits = state.ingressWaits.byApp.get(id);
   const isForced = reviewForce(context, appEntry);
-  let hold = ofRunning;
+  let blocker = ofRunning;
   for (const [instanceId, revision] of waits ?? []) {
     const instance = appEntry.instances.get(instanceId);
     const own = instance?.awaitedIngresses && !isForced ? findWait(context, appEntry, instance, revision) : undefined;
-    hold ??= own;
+    blocker ??= own;
     if (own !== undefined) continue;
     waits?.delete(instanceId);
     if (instance?.awaitedIngresses !== undefined) endIngressWait(context, appEntry, instance);
   }
   if (waits?.size === 0) state.ingressWaits.byApp.delete(id);
-  const before = state.ingressHolds.get(id);
-  if (before?.ingress !== hold?.ingress) appEntry.revision++;
+  const before = state.ingressBlockers.get(id);
+  if (before?.ingress !== blocker?.ingress) appEntry.revision++;
   timers.cancel(before?.timer);
-  state.ingressHolds.delete(id);
-  if (hold === undefined) return;
-  const timer = context.after(hold.holdsUntil - now.unixMs, () => changed.add(id));
-  state.ingressHolds.set(id, { ingress: hold.ingress, timer });
+  state.ingressBlockers.delete(id);
+  if (blocker === undefined) return;
+  const timer = context.after(blocker.blocksUntil - now.unixMs, () => changed.add(id));
+  state.ingressBlockers.set(id, { ingress: blocker.ingress, timer });
 }
 
 /** Returns what keeps a stopping instance waiting. Route tables of `revision` and later do not have the instance. */
@@ -114,30 +114,30 @@ function findWait(
   appEntry: AppEntry,
   instance: Instance,
   revision: number,
-): Hold | undefined {
+): Blocker | undefined {
   const { state } = context;
   const now = context.now.unixMs;
   const { awaitedIngresses, phaseSince } = instance;
   const behind = findAcknowledgingIngresses(state, appEntry).filter(
     ({ id }) => (state.ingressWaits.acknowledged.get(id) ?? 0) < revision,
   );
-  // A hold can delay the replacement, so without a ready instance it would prolong the outage at the working ingresses.
-  const mayHold = awaitedIngresses === 'all' && state.hasReadyInstance(instance.appId);
-  const losses = mayHold ? findAppLosses(state, appEntry.app, now) : [];
-  const held = losses.find(
-    ({ holdsUntil, ingress }) => now < holdsUntil && ingress.loss.at >= phaseSince && behind.includes(ingress),
+  // A wait can delay the replacement, so without a ready instance it would prolong the outage at the working ingresses.
+  const mayBlock = awaitedIngresses === 'all' && state.hasReadyInstance(instance.appId);
+  const losses = mayBlock ? findAppLosses(state, appEntry.app, now) : [];
+  const blockingLoss = losses.find(
+    ({ blocksUntil, ingress }) => now < blocksUntil && ingress.loss.at >= phaseSince && behind.includes(ingress),
   );
-  if (held !== undefined) return held;
+  if (blockingLoss !== undefined) return blockingLoss;
   // A new scheduler lists every ingress as silent, so each gets the time of a lease to subscribe.
   const subscribeUntil = state.ingresses.since + STREAM_LEASE_MS;
   const ingress = behind.find(({ loss }) => loss === undefined || (loss.cause === 'silent' && now < subscribeUntil));
   if (ingress === undefined) return undefined;
-  if (now < phaseSince + USUAL_WAIT_MS) return { holdsUntil: phaseSince + USUAL_WAIT_MS };
+  if (now < phaseSince + USUAL_WAIT_MS) return { blocksUntil: phaseSince + USUAL_WAIT_MS };
   // The route feed declares a connected ingress lost if it does not acknowledge within the time of a lease.
-  return { ingress, holdsUntil: ingress.loss === undefined ? now + STREAM_LEASE_MS : subscribeUntil };
+  return { ingress, blocksUntil: ingress.loss === undefined ? now + STREAM_LEASE_MS : subscribeUntil };
 }
 
-/** Returns whether the app's stops are forced. Forgets the force once it no longer lifts any hold. */
+/** Returns whether the app's stops are forced. Forgets the force once it no longer ends any wait. */
 function reviewForce(context: ServicesContext, appEntry: AppEntry): boolean {
   const { now, state } = context;
   const { app, forcedAt, rollout } = appEntry;
@@ -152,11 +152,11 @@ function reviewForce(context: ServicesContext, appEntry: AppEntry): boolean {
   return forcedAt === now.unixMs;
 }
 
-/** Records whether an accepted request was forced, which lifts the holds on its apps until their next change. */
+/** Records whether an accepted request was forced, which ends the waits of its apps until their next change. */
 export function recordForce(context: ServicesContext, change: ServicesChange, result: AppChangeResult): void {
   const { changed, now, state } = context;
-  const mayHold = state.ingresses.lost.length > 0 || state.ingresses.connected.some((one) => one.acknowledges);
-  if (!mayHold || ('isDryRun' in change && change.isDryRun === true)) return;
+  const mayBlock = state.ingresses.lost.length > 0 || state.ingresses.connected.some((one) => one.acknowledges);
+  if (!mayBlock || ('isDryRun' in change && change.isDryRun === true)) return;
   const record = (id: string, isForced: boolean) => {
     const appEntry = state.appEntry(id);
     if (appEntry === undefined || (!isForced && appEntry.forcedAt === undefined)) return;
