@@ -329,13 +329,13 @@ function findAgentObstacle(app: AppFacts): Obstacle | undefined {
   return {
     code: isResidentApp(spec) ? 'volume-unavailable' : 'unplaced',
     cause: `an instance keeps running its old definition, because ${describeRestartBlocker(heldInstance)}`,
-    advice: adviseOnHeldInstance(app, heldInstance),
+    advice: adviseOnBlockedRestart(app, heldInstance),
   };
 }
 
-function adviseOnHeldInstance({ reservations = [], sharedVolumes = [] }: AppFacts, held: RestartBlocker): Advice {
-  const copy = sharedVolumes[0]?.current ?? reservations.find(({ instanceId }) => instanceId === held.instanceId);
-  return (copy && explainNetworkWait(copy)?.advice) ?? adviseOnBlocker(held);
+function adviseOnBlockedRestart({ reservations = [], sharedVolumes = [] }: AppFacts, blocker: RestartBlocker): Advice {
+  const copy = sharedVolumes[0]?.current ?? reservations.find(({ instanceId }) => instanceId === blocker.instanceId);
+  return (copy && explainNetworkWait(copy)?.advice) ?? adviseOnBlocker(blocker);
 }
 
 function findQuotaObstacle({ instances, rollout, spec, wait }: AppFacts): Obstacle | undefined {
@@ -466,14 +466,14 @@ function findCheckObstacle(app: AppFacts): Obstacle | undefined {
     if (failed === undefined) continue;
     const mayNeedPeer = spec.hasMembers === true && hasFailedBeforePeers(instance, instances);
     const code = instance.hasBeenReady === true && !isChanging && !mayNeedPeer ? 'unhealthy' : 'starting';
-    const held = heldInstance?.instanceId === id ? heldInstance : undefined;
+    const blocker = heldInstance?.instanceId === id ? heldInstance : undefined;
     const isUnanswered = instance.hasBeenReady && instance.health.some(({ isAlive, isSilent }) => !isAlive && isSilent);
     const advice = isUnanswered ? adviseOnUnansweredCheck(spec) : adviseOnCheck(spec);
     return {
       code,
-      cause: `${describeFailedCheck(failed)}${held ? `. It is not killed, because ${describeRestartBlocker(held)}` : ''}`,
+      cause: `${describeFailedCheck(failed)}${blocker ? `. It is not killed, because ${describeRestartBlocker(blocker)}` : ''}`,
       taskId: taskIdOf(instance),
-      advice: held ? adviseOnHeldInstance(app, held) : advice,
+      advice: blocker ? adviseOnBlockedRestart(app, blocker) : advice,
     };
   }
   return undefined;

@@ -48,17 +48,17 @@ function autoscaleApp(context: ServicesContext, appEntry: AppEntry, range: Autos
   // The backoff after an overload is no sign of a full cluster.
   const delayed = isOverloaded ? instances.filter(({ notBefore = 0 }) => notBefore > unixMs).length : 0;
   const waiting = appEntry.countWaiting(app.lastConfigChangeAt) - delayed;
-  const hold = findHold(context, appEntry, waiting, isOverloaded);
-  if (hold !== undefined || load === undefined || load.steady_requested_cpus <= 0) {
+  const blocker = findBlocker(context, appEntry, waiting, isOverloaded);
+  if (blocker !== undefined || load === undefined || load.steady_requested_cpus <= 0) {
     const cause = load ? 'no instance has run for a minute yet' : 'no agent reports its CPU usage';
-    appEntry.autoscaling = { version: app.version, reason: `The count is held, because ${hold ?? cause}.` };
+    appEntry.autoscaling = { version: app.version, reason: `The count is held, because ${blocker ?? cause}.` };
     return;
   }
   const placed = instances.filter(({ place }) => place !== undefined).length;
   const needed = recommendCount(load, range.cpu, count, placed);
   const wanted = Math.min(range.max, Math.max(range.min, needed));
   const atMs = context.now.monotonicMs;
-  // Without recommendations for this version (after a hold, a change or a takeover), seed the scale-down window with
+  // Without recommendations for this version (after a blocker, a change or a takeover), seed the scale-down window with
   // the current count.
   const known = appEntry.autoscaling?.version === app.version ? appEntry.autoscaling.recommendations : undefined;
   const higher = (known ?? [{ count, atMs }]).filter((one) => one.count > wanted && atMs - one.atMs < SHRINK_WINDOW_MS);
@@ -86,7 +86,7 @@ function autoscaleApp(context: ServicesContext, appEntry: AppEntry, range: Autos
   recordInHistory(context, appEntry, { isScaling: true, text: `autoscaled ${message}` });
 }
 
-function findHold(
+function findBlocker(
   { state }: ServicesContext,
   { app, instanceIndex, rollout }: AppEntry,
   waiting: number,

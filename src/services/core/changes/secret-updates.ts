@@ -10,7 +10,7 @@ import { GRACE_MS } from '../../records/grace-periods.js';
 import { haveSameTasks, isDeepEqual } from '../../spec/configuration.js';
 import { storeApp } from '../apps/history.js';
 import { publishEvent } from '../events/publish.js';
-import { dueSecretVersions, isSecretUpdateHeld, restartsOnSecretChange } from '../model/pinned-versions.js';
+import { dueSecretVersions, isSecretUpdateBlocked, restartsOnSecretChange } from '../model/pinned-versions.js';
 import type { Deployment } from '../model/records.js';
 import { pullOnlySecretsOf, type SecretListChange, secretsNamedBy } from '../model/secret-catalog.js';
 import { changeApp } from '../rollouts/change-app.js';
@@ -89,7 +89,7 @@ function deployDueVersions(context: ServicesContext, appEntry: AppEntry): boolea
   const { app, rollout } = appEntry;
   const { id } = app.spec;
   const by = dueUpdateOf(context, appEntry);
-  if (by === undefined || isSecretUpdateHeld(state.versionsOf(id), rollout)) return false;
+  if (by === undefined || isSecretUpdateBlocked(state.versionsOf(id), rollout)) return false;
   if (rollout !== undefined && !hasRolloutEnded(rollout)) return updateStuckRollout(context, appEntry, rollout);
   // Wait until the current definition is stable. Otherwise, rolling back a failed secret update would also undo that
   // definition.

@@ -30,7 +30,7 @@ export type Phase = {
   /** Keeps up to `canaries` instances of the new configuration, and launches missing ones only if `startsCanaries`. */
   | { readonly name: 'canary'; readonly canaries: number; readonly startsCanaries: boolean }
   /** The rollout is not advancing. Lost instances are still replaced, up to `total` instances. */
-  | { readonly name: 'held'; readonly total: number }
+  | { readonly name: 'halted'; readonly total: number }
 );
 
 export interface PhaseInput {
@@ -67,8 +67,8 @@ export function phaseOf(
     return { ...common, name: 'canary', canaries: hasEnded ? 0 : canaryCountOf(spec), startsCanaries };
   }
   if (hasEnded) return { ...common, name: 'ended', maxRestored: 0 };
-  if (state === 'blocked') return { ...common, name: 'held', total: instancesBefore };
-  if (state === 'paused') return { ...common, name: 'held', total: spec.instances };
+  if (state === 'blocked') return { ...common, name: 'halted', total: instancesBefore };
+  if (state === 'paused') return { ...common, name: 'halted', total: spec.instances };
   const previousSpec = previous === undefined ? undefined : input.appOf(previous)?.spec;
   // The previous configuration may launch instances, unless the app has persistent volumes, which go to the new one. If
   // the new one lacks a secret, the previous one may launch in either case, provided that it has its own secrets. It
@@ -87,7 +87,7 @@ export function isCanaryPhase({ state, isPromoted }: Rollout): boolean {
 }
 
 /** Whether the rollout is in a state in which it replaces no further instances. */
-export function isRolloutHeld(rollout: Rollout): boolean {
+export function isRolloutHalted(rollout: Rollout): boolean {
   return isCanaryPhase(rollout) || ['blocked', 'paused', 'failed', 'cancelled'].includes(rollout.state);
 }
 

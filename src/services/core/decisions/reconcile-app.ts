@@ -22,14 +22,14 @@ export interface ReconcileInput {
   readonly phase: Phase;
   readonly instanceIndex: InstanceIndex;
   /** Ids of instances that must not be replaced yet. */
-  readonly heldIds?: ReadonlySet<string> | undefined;
+  readonly irreplaceableIds?: ReadonlySet<string> | undefined;
   /** The reservations by instance id. Set for an app with persistent volumes. */
   readonly reservations?: { get(instanceId: string): Reservation | undefined } | undefined;
 }
 
 /** Returns all launches, and at most `limit` stops. The next call returns the remainder. */
 export function reconcileApp(input: ReconcileInput, limit = Number.POSITIVE_INFINITY): ReconcileDecision {
-  const { app, heldIds, instanceIndex, phase } = input;
+  const { app, irreplaceableIds, instanceIndex, phase } = input;
   const all = Array.from(instanceIndex.configIds(), (id) => instanceIndex.of(id));
   if (app.isDeleting) return stopAll(all, 'deleted', limit);
   const restrict = (decision: ReconcileDecision) =>
@@ -42,7 +42,9 @@ export function reconcileApp(input: ReconcileInput, limit = Number.POSITIVE_INFI
     maxRunning: isReplacing ? phase.maxRunning : Number.POSITIVE_INFINITY,
     maxStops: limit,
     chooseVictims: (instances: InstancesByStatus, count: number, why: KillReason) =>
-      why === 'rollout' ? chooseReplaced(instances, count, heldIds) : chooseVictims(app.spec, [instances], count),
+      why === 'rollout'
+        ? chooseReplaced(instances, count, irreplaceableIds)
+        : chooseVictims(app.spec, [instances], count),
   };
   const { launch, end } = scaleDownResidents(input, all, limit) ?? converge(targetsById, limits, instanceIndex);
   return restrict({ launch, end: [...stopLeaving(phase, all), ...end].slice(0, limit) });
@@ -158,7 +160,7 @@ function stopLeaving({ lacksSecret, wanted }: Phase, all: readonly InstancesBySt
 /**
  * Restricts a decision to one task. A single-instance app launches a task only when its previous task has ended, was
  * given up under `unreachableStrategy`, or was killed by an operator while it was unreachable. For a protected driver
- * volume, `holdSecondWriters` waits in the last two cases too.
+ * volume, `deferSecondWriters` waits in the last two cases too.
  */
 function limitToOneTask(
   { current, lacksSecret }: Phase,

@@ -25,7 +25,7 @@ export interface SlotPlan {
   /** The previous configuration, as long as vacant agents get it instead of `target`. */
   readonly fallback: string | undefined;
   /** True if the rollout is blocked, paused, failed or cancelled, or `target` lacks a secret or is in a crash loop. No running task is replaced then. */
-  readonly isHeld: boolean;
+  readonly isHalted: boolean;
 }
 
 export interface Slot {
@@ -59,13 +59,13 @@ export function reconcileSlot(slot: Slot, plan: SlotPlan): SlotDecision {
 /** Whether the agent is too full for the previous configuration. The current one may be smaller, so it is tried instead. */
 function isFallbackUnplaceable(
   { availability, instances, isEligible, isOverdue }: Slot,
-  { isHeld, target }: SlotPlan,
+  { isHalted, target }: SlotPlan,
 ): boolean {
   const isOldWaiting = instances.every((instance) => isQueued(instance) && instance.configId !== target);
-  return isOverdue && isOldWaiting && isEligible && availability === 'active' && !isHeld;
+  return isOverdue && isOldWaiting && isEligible && availability === 'active' && !isHalted;
 }
 
-function instancesToEnd(slot: Slot, { fallback, isHeld, target }: SlotPlan): readonly Instance[] {
+function instancesToEnd(slot: Slot, { fallback, isHalted, target }: SlotPlan): readonly Instance[] {
   const { availability, instances, isEligible, isUpdating, launchConfigId } = slot;
   const mayLaunch = ({ configId }: Instance) =>
     instances.length === 1 &&
@@ -75,7 +75,7 @@ function instancesToEnd(slot: Slot, { fallback, isHeld, target }: SlotPlan): rea
   const withdrawn = instances.filter((instance) =>
     instance.finished === undefined ? isQueued(instance) && !mayLaunch(instance) : availability === 'unlisted',
   );
-  if (withdrawn.length > 0 || isHeld || !isConnected(availability)) return withdrawn;
+  if (withdrawn.length > 0 || isHalted || !isConnected(availability)) return withdrawn;
   const tasks = instances.filter(hasConfirmedTask);
   if (!isUpdating || (isEligible && availability !== 'active'))
     return tasks.filter(

@@ -42,7 +42,7 @@ export function findRestartBlocker(
  * Finds the first instance that is due for replacement (unhealthy or outdated) but could not restart, and returns the
  * reason.
  */
-export function findHeldInstance(
+export function findBlockedRestart(
   view: ServicesView,
   app: App,
   now: number,

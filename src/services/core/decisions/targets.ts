@@ -45,11 +45,11 @@ function oldShareOf(phase: Phase, current: InstanceCounts, old: ByConfiguration<
       return minReady - current.ready;
     case 'canary':
       return maxRestored;
-    case 'held': {
+    case 'halted': {
       if (previous === undefined) return sum(Array.from(old.values(), totalOf));
       const existing = countUsable(phase, old);
-      const forMinimum = neededWhileHeld(phase, current);
-      return Math.min(maxRestored, Math.max(existing, phase.total - keptWhileHeld(phase, current), forMinimum));
+      const forMinimum = neededWhileHalted(phase, current);
+      return Math.min(maxRestored, Math.max(existing, phase.total - keptWhileHalted(phase, current), forMinimum));
     }
     case 'ended':
       // Keep the ready old instances. Keep unready old instances only if they displace no ready new instance.
@@ -69,8 +69,8 @@ function currentTargetOf(phase: Phase, current: InstanceCounts, old: number): nu
       return Math.min(wanted, maxRunning - old);
     case 'canary':
       return phase.startsCanaries ? phase.canaries : Math.min(phase.canaries, totalOf(current));
-    case 'held': {
-      const kept = keptWhileHeld(phase, current);
+    case 'halted': {
+      const kept = keptWhileHalted(phase, current);
       // Without a previous configuration, the current one replaces lost instances.
       return previous === undefined ? Math.max(kept, phase.total - old) : kept;
     }
@@ -79,13 +79,13 @@ function currentTargetOf(phase: Phase, current: InstanceCounts, old: number): nu
   }
 }
 
-/** Returns how many old instances a held rollout needs to keep the minimum number of instances ready. */
-function neededWhileHeld({ maxRestored, minReady }: Phase, current: InstanceCounts): number {
+/** Returns how many old instances a halted rollout needs to keep the minimum number of instances ready. */
+function neededWhileHalted({ maxRestored, minReady }: Phase, current: InstanceCounts): number {
   return Math.max(0, Math.min(minReady, maxRestored) - current.ready);
 }
 
-function keptWhileHeld(phase: Phase, current: InstanceCounts): number {
-  return Math.min(totalOf(current), phase.wanted, phase.maxRunning - neededWhileHeld(phase, current));
+function keptWhileHalted(phase: Phase, current: InstanceCounts): number {
+  return Math.min(totalOf(current), phase.wanted, phase.maxRunning - neededWhileHalted(phase, current));
 }
 
 /**

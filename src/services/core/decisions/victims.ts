@@ -48,11 +48,13 @@ export function chooseVictims(
 export function chooseReplaced(
   instances: InstancesByStatus,
   count: number,
-  heldIds: ReadonlySet<string> | undefined,
+  irreplaceableIds: ReadonlySet<string> | undefined,
 ): readonly Instance[] {
   const chosen: Instance[] = [];
   for (const status of ORDER) {
-    const eligible = heldIds ? new Map([...instances[status]].filter(([id]) => !heldIds.has(id))) : instances[status];
+    const eligible = irreplaceableIds
+      ? new Map([...instances[status]].filter(([id]) => !irreplaceableIds.has(id)))
+      : instances[status];
     const order = orderWithin(status, createAgeComparator('OLDEST_FIRST'));
     chosen.push(...firstInstancesBy([eligible], count - chosen.length, order));
   }

@@ -86,7 +86,7 @@ export function inheritSecretState(
  * Whether a secret update must wait for an operator. It never overrides a pause or a canary, and never continues a
  * stopped change from a healthy definition to another one.
  */
-export function isSecretUpdateHeld(history: readonly App[], rollout: Rollout | undefined): boolean {
+export function isSecretUpdateBlocked(history: readonly App[], rollout: Rollout | undefined): boolean {
   switch (rollout?.state) {
     case 'awaiting':
       return true;

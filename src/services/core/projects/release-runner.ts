@@ -258,9 +258,9 @@ export class ReleaseRunner {
     const isChecking = this.#checksOf(release, progress).some(
       (check) => check.comparison.failure === undefined && isSuspect(this.#context, check),
     );
-    const isHeld =
+    const isHalted =
       isPaused || isChecking || release.obstacle?.code === 'running' || steps.some(([, step]) => isMigrating(step));
-    const elapsedMs = progress.clock.update(now.monotonicMs, !isHeld);
+    const elapsedMs = progress.clock.update(now.monotonicMs, !isHalted);
     const deadlineMs = release.plan.spec.release.deadlineSeconds * 1000;
     if (elapsedMs < deadlineMs + (release.state === 'stabilizing' ? this.#stableForMs(release) : 0)) return undefined;
     const facts = releaseFactsOf(state, jobs, release, now.unixMs);

@@ -9,7 +9,7 @@ import { sharedVolumesOf } from '../../spec/shared-volumes.js';
 import { isAgentDisconnected, isInstanceStateUnknown } from '../decisions/absent-agents.js';
 import { findAwaitedWriter } from '../decisions/driver-writers.js';
 import { findAwaitedMember } from '../decisions/missing-member.js';
-import { findHeldInstance } from '../decisions/restart-blockers.js';
+import { findBlockedRestart } from '../decisions/restart-blockers.js';
 import { projectUndoOf, stopForJobOf } from '../model/releases.js';
 import { desiredInstancesOf, type ServicesView } from '../model/view.js';
 import { isHeldByRestore } from '../restore/restored-projects.js';
@@ -67,7 +67,7 @@ export function appFactsOf(view: ServicesView, app: App, now: number): AppFacts 
     leaderVacancy: spec.leader && view.leaderVacancyOf(spec.id),
     requestFailure: spec.routes && requestFailureOf(view, app),
     awaitedSecret: findSecretAwaitedByApp(view, app),
-    heldInstance: findHeldInstance(
+    heldInstance: findBlockedRestart(
       view,
       app,
       now,

@@ -9,7 +9,7 @@ import type { Job, Run } from '../../records/jobs.js';
 import { hasWaitingTask } from '../../records/jobs.js';
 import type { SecretStatus, SecretUpdate, UnavailableSecret } from '../../records/secrets.js';
 import { secretVersionIn } from '../../spec/secrets/secret-references.js';
-import { dueSecretVersions, isSecretUpdateHeld, restartsOnSecretChange } from '../model/pinned-versions.js';
+import { dueSecretVersions, isSecretUpdateBlocked, restartsOnSecretChange } from '../model/pinned-versions.js';
 import { pullOnlySecretsOf, type SecretCatalogView, secretsNamedBy } from '../model/secret-catalog.js';
 import type { ServicesView } from '../model/view.js';
 import { isRolloutHalted } from '../rollouts/rollouts.js';
@@ -90,7 +90,7 @@ function pendingUpdateOf(view: ServicesView, app: App): SecretUpdate {
   if (view.secrets.findUnavailable(spec) !== undefined) return { state: 'held', by: 'secret' };
   if (failedSecretUpdate !== undefined && dueSecretVersions(view.secrets, app) === undefined)
     return { state: 'failed', reason: failedSecretUpdate.reason };
-  return isSecretUpdateHeld(view.versionsOf(spec.id), view.rolloutOf(spec.id))
+  return isSecretUpdateBlocked(view.versionsOf(spec.id), view.rolloutOf(spec.id))
     ? { state: 'held', by: 'rollout' }
     : { state: 'queued' };
 }

@@ -14,12 +14,12 @@ type Stops = ReconcileDecision['end'];
 /** How often a waiting app checks for the changes that cause no reconciliation: the end of a crash loop, or a first failed check. */
 const RECOVERY_CHECK_MS = 1_000;
 
-/** Returns the stops that may proceed. `isHeld` says whether an instance's replacement could not start. */
+/** Returns the stops that may proceed. `isIrreplaceable` says whether an instance's replacement could not start. */
 export function limitMemberStops(
   context: ServicesContext,
   appEntry: AppEntry,
   stops: Stops,
-  isHeld: (instance: Instance) => boolean,
+  isIrreplaceable: (instance: Instance) => boolean,
 ): Stops {
   const { now, state } = context;
   const { app, instances } = appEntry;
@@ -39,7 +39,7 @@ export function limitMemberStops(
       one.phase === 'running' &&
       one.task !== undefined &&
       !(one.isLeader && one.isHealthy !== false && outdated.length > 1) &&
-      !isHeld(one) &&
+      !isIrreplaceable(one) &&
       findMissingMember(state, app, [one], now.unixMs) === undefined,
   );
   if (next !== undefined) return [{ instance: next, why: first.why }];

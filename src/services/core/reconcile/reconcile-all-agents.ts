@@ -15,7 +15,7 @@ import {
 } from '../../placement/resource-profile.js';
 import { type Instance, isQueued } from '../../records/instances.js';
 import { storeApp } from '../apps/history.js';
-import { isRolloutHeld } from '../decisions/phases.js';
+import { isRolloutHalted } from '../decisions/phases.js';
 import type { AgentAvailability, Slot, SlotPlan } from '../decisions/reconcile-slot.js';
 import { reconcileSlot } from '../decisions/reconcile-slot.js';
 import type { ReconcileDecision } from '../model/records.js';
@@ -70,11 +70,11 @@ function planOf(context: ServicesContext, appEntry: AppEntry): SlotPlan {
   const [target, previous] = [app.lastConfigChangeAt, fallbackOf(appEntry)];
   const isInCrashLoop =
     rollout?.state === 'rolling' && appEntry.instanceIndex.findCrashLoop(target, context.now.unixMs) !== undefined;
-  const isHeld =
-    (rollout !== undefined && isRolloutHeld(rollout)) || isInCrashLoop || lacksSecret(state, appEntry, target);
+  const isHalted =
+    (rollout !== undefined && isRolloutHalted(rollout)) || isInCrashLoop || lacksSecret(state, appEntry, target);
   const mayStart =
     previous !== undefined && !lacksSecret(state, appEntry, previous) && !isFallbackUnsafe(context, appEntry);
-  return { target, fallback: mayStart ? previous : undefined, isHeld };
+  return { target, fallback: mayStart ? previous : undefined, isHalted };
 }
 
 function lacksSecret({ secrets }: ServicesState, appEntry: AppEntry, configId: string): boolean {
@@ -156,7 +156,8 @@ function advanceUpdate(context: ServicesContext, appEntry: AppEntry, slots: Agen
       slots.blocker = `the new instance does not fit on ${state.agents.get(agentId)?.host}`;
     if (slots.blocker !== undefined || UNFINISHED.some((name) => slots.byState[name].has(agentId))) return;
   }
-  let [next] = plan.isHeld || pending.size > 0 ? [] : ([broken, outdated, excluded].find(({ size }) => size > 0) ?? []);
+  let [next] =
+    plan.isHalted || pending.size > 0 ? [] : ([broken, outdated, excluded].find(({ size }) => size > 0) ?? []);
   if (next !== undefined) slots.blocker = findUpdateBlocker(state, appEntry, slots, next);
   if (slots.blocker !== undefined) next = undefined;
   if (next === undefined && appEntry.agentUpdate === undefined) return;

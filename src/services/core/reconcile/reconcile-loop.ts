@@ -28,9 +28,9 @@ import { recordHomes } from '../volumes/record-homes.js';
 import { queueResidentInstances, scaleDownByData, syncResidentInstances } from '../volumes/residents.js';
 import { withSafeFallback } from '../volumes/safe-fallback.js';
 import { changeVolumeKind } from '../volumes/volume-kinds.js';
-import { withHeldInstances } from './held-instances.js';
+import { withoutUnsafeStops } from './irreplaceable-instances.js';
 import { reconcileAllAgentsApp } from './reconcile-all-agents.js';
-import { holdSecondWriters } from './single-writer.js';
+import { deferSecondWriters } from './single-writer.js';
 
 /** Maximum number of launches, and of kills, in one reconciliation of an app. */
 const MAX_ACTIONS_PER_APP = 500;
@@ -88,8 +88,8 @@ function reconcileOne(context: ServicesContext, appId: string): number {
     transition ??
     (isResident ? scaleDownByData(context, appEntry) : undefined) ??
     (appEntry.slots === undefined
-      ? withHeldInstances(context, appEntry, (heldIds) =>
-          reconcileApp({ app, phase, instanceIndex, heldIds, reservations }, MAX_ACTIONS_PER_APP),
+      ? withoutUnsafeStops(context, appEntry, (irreplaceableIds) =>
+          reconcileApp({ app, phase, instanceIndex, irreplaceableIds, reservations }, MAX_ACTIONS_PER_APP),
         )
       : reconcileAllAgentsApp(context, appEntry, appEntry.slots, MAX_ACTIONS_PER_APP));
   const { blocker, stops } = withoutBlockedStops(context, appEntry, keepOldestHomes(appEntry, end));
@@ -108,7 +108,7 @@ function reconcileOne(context: ServicesContext, appId: string): number {
   }
   reviewIngressWaits(context, appEntry, blocker);
   syncLeaderProbes(context, appEntry);
-  const allowed = holdSecondWriters(context, appEntry, launch);
+  const allowed = deferSecondWriters(context, appEntry, launch);
   // Apps whose instances are bound to agents have no per-pass queue limit, so that one agent's instances cannot block
   // another's.
   const { backlog, due } = splitBacklog(context, appEntry, allowed, isResident || appEntry.slots !== undefined);

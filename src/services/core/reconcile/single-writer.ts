@@ -11,7 +11,7 @@ import type { AppEntry } from '../state/app-entry.js';
 import type { ServicesContext } from '../step/context.js';
 
 /** Returns the launches that may proceed. It also removes the instances that were queued before the rule applied. */
-export function holdSecondWriters(
+export function deferSecondWriters(
   context: ServicesContext,
   appEntry: AppEntry,
   launch: ReconcileDecision['launch'],

@@ -246,6 +246,6 @@ function oldInstancesOf(before: App, after: App, unfinished: Rollout | undefined
   const isOnlyScaled =
     after.lastConfigChangeAt === before.lastConfigChangeAt && after.spec.instances !== before.spec.instances;
   if (isOnlyScaled && (isCanary || unfinished.state === 'paused')) return after.spec.instances;
-  const isHeld = unfinished.state === 'blocked' || (isCanary && !hasRolloutEnded(unfinished));
-  return isHeld ? unfinished.instancesBefore : before.spec.instances;
+  const isHalted = unfinished.state === 'blocked' || (isCanary && !hasRolloutEnded(unfinished));
+  return isHalted ? unfinished.instancesBefore : before.spec.instances;
 }

@@ -23,9 +23,9 @@ import { isFallbackUnsafe } from './safe-fallback.js';
 export function awaitsResize(context: ServicesContext, appEntry: AppEntry, instance: Instance): boolean {
   const reservation = context.state.reservations.get(instance.id);
   if (reservation === undefined || instance.configId === appEntry.app.lastConfigChangeAt) return false;
-  const isHeld =
+  const isHalted =
     instance.phase === 'waiting' ? hasFailingNewVolume(reservation) : awaitsStorage(context, appEntry, reservation);
-  return isHeld || !mayReplace(context, appEntry, instance, reservation);
+  return isHalted || !mayReplace(context, appEntry, instance, reservation);
 }
 
 function hasFailingNewVolume({ networkVolumes = [] }: Reservation): boolean {
@@ -92,9 +92,9 @@ function startableConfigIdOf(context: ServicesContext, appEntry: AppEntry, { id,
     return spec !== undefined && isMounted && fitsReservation(spec, sizing);
   };
   if (fits(configId)) return configId;
-  const isHeld = rollout?.state === 'blocked' || rollout?.state === 'paused';
+  const isHalted = rollout?.state === 'blocked' || rollout?.state === 'paused';
   const from = isFallbackUnsafe(context, appEntry) ? undefined : rollout?.from;
-  if (configId !== app.lastConfigChangeAt) return isHeld ? (from ?? configId) : app.lastConfigChangeAt;
+  if (configId !== app.lastConfigChangeAt) return isHalted ? (from ?? configId) : app.lastConfigChangeAt;
   const { failure, missing, obstacle } = state.resizes.get(id) ?? {};
   const isBlocked =
     obstacle !== undefined ||

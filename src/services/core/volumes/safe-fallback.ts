@@ -23,6 +23,6 @@ export function isFallbackUnsafe(context: ServicesContext, appEntry: AppEntry): 
 }
 
 export function withSafeFallback(context: ServicesContext, appEntry: AppEntry, phase: Phase): Phase {
-  const isStalled = phase.name === 'held' || (phase.name === 'moving' && phase.lacksSecret);
+  const isStalled = phase.name === 'halted' || (phase.name === 'moving' && phase.lacksSecret);
   return isStalled && isFallbackUnsafe(context, appEntry) ? { ...phase, previous: undefined, maxRestored: 0 } : phase;
 }

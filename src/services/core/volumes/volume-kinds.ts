@@ -31,14 +31,14 @@ export function changeVolumeKind(context: ServicesContext, appEntry: AppEntry): 
     return undefined;
   }
   context.awaitingAgents.add(app.spec.id);
-  const isHeld = rollout?.state === 'blocked' || rollout?.state === 'paused';
+  const isHalted = rollout?.state === 'blocked' || rollout?.state === 'paused';
   const stoppable = [...instances.values()].filter(
     (one) =>
       others.includes(one.configId) &&
       one.phase !== 'stopping' &&
       (app.spec.instances === 0 || findRestartBlocker(context.state, app, one, context.now.unixMs) === undefined),
   );
-  return { launch: [], end: isHeld ? [] : stoppable.map((instance) => ({ instance, why: 'rollout' })) };
+  return { launch: [], end: isHalted ? [] : stoppable.map((instance) => ({ instance, why: 'rollout' })) };
 }
 
 function alignReservations(context: ServicesContext, appEntry: AppEntry): void {

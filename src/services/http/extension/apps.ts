@@ -6,7 +6,7 @@ import { appFilter, compareApps } from '../../api/app-order.js';
 import type { AppHistory, AppListPage, AppReport } from '../../api/reports.js';
 import { withoutPluginData } from '../../api/volume-storage.js';
 import { reportTargets } from '../../core/decisions/report-targets.js';
-import { findHeldInstance } from '../../core/decisions/restart-blockers.js';
+import { findBlockedRestart } from '../../core/decisions/restart-blockers.js';
 import { desiredInstancesOf, type ServicesView } from '../../core/model/view.js';
 import { asReported, deploymentsOf } from '../../core/read/app-facts.js';
 import { SAMPLE_SIZE } from '../../core/read/instance-summary.js';
@@ -104,7 +104,7 @@ export function showApp({ isEarlierCommand, permissions, services }: ApiRequest,
       : app.spec,
     instances: buildInstanceReports(view, app, now),
     targets: reportTargets(view, app, now),
-    heldInstance: findHeldInstance(view, app, now),
+    heldInstance: findBlockedRestart(view, app, now),
     areHealthKillsHeld: view.areHealthKillsHeld || undefined,
     reservations,
     sharedNetworkVolumes: shared.length > 0 ? shared.map(withoutPluginData) : undefined,

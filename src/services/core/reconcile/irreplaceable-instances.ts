@@ -12,10 +12,10 @@ import type { ServicesContext } from '../step/context.js';
 import { awaitsResize } from '../volumes/resize-rollout.js';
 import { limitMemberStops } from './member-stops.js';
 
-type Reconcile = (heldIds?: ReadonlySet<string>) => ReconcileDecision;
+type Reconcile = (irreplaceableIds?: ReadonlySet<string>) => ReconcileDecision;
 
 /** Calls `reconcile`, and returns its decision without the stops that must wait. */
-export function withHeldInstances(
+export function withoutUnsafeStops(
   context: ServicesContext,
   appEntry: AppEntry,
   reconcile: Reconcile,
@@ -32,10 +32,10 @@ function keepIrreplaceable(context: ServicesContext, appEntry: AppEntry, reconci
   const decision = reconcile();
   if (!decision.end.some((stop) => needsReplacement(stop) && isIrreplaceable(context, appEntry, stop.instance)))
     return decision;
-  const heldIds = findHeldIds(context, appEntry);
+  const irreplaceableIds = findIrreplaceableIds(context, appEntry);
   context.awaitingAgents.add(appEntry.app.spec.id);
-  const { end, launch } = reconcile(heldIds);
-  return { launch, end: end.filter((stop) => !(needsReplacement(stop) && heldIds.has(stop.instance.id))) };
+  const { end, launch } = reconcile(irreplaceableIds);
+  return { launch, end: end.filter((stop) => !(needsReplacement(stop) && irreplaceableIds.has(stop.instance.id))) };
 }
 
 function needsReplacement({ why }: ReconcileDecision['end'][number]): boolean {
@@ -53,18 +53,18 @@ function isIrreplaceable(context: ServicesContext, appEntry: AppEntry, instance:
  * Returns the ids of the instances that must keep running because no replacement could start. Omits those above the
  * desired count, which need no replacement, so that a scale-down does not wait.
  */
-function findHeldIds(context: ServicesContext, appEntry: AppEntry): ReadonlySet<string> {
+function findIrreplaceableIds(context: ServicesContext, appEntry: AppEntry): ReadonlySet<string> {
   const { lastConfigChangeAt, spec } = appEntry.app;
   const isCurrent = ({ configId }: Instance) => configId === lastConfigChangeAt;
-  const held: Instance[] = [];
+  const irreplaceable: Instance[] = [];
   let wanted = spec.instances;
   for (const instance of appEntry.instances.values()) {
     const hasAgent = (instance.place ?? context.state.reservations.get(instance.id)) !== undefined;
     if (!hasAgent || instance.phase === 'stopping') continue;
-    if (isIrreplaceable(context, appEntry, instance)) held.push(instance);
+    if (isIrreplaceable(context, appEntry, instance)) irreplaceable.push(instance);
     else if (isCurrent(instance)) wanted--;
   }
   const byKillOrder = createAgeComparator(spec.killSelection);
-  held.sort((a, b) => Number(isCurrent(b)) - Number(isCurrent(a)) || byKillOrder(b, a));
-  return new Set(held.slice(0, Math.max(0, wanted)).map(({ id }) => id));
+  irreplaceable.sort((a, b) => Number(isCurrent(b)) - Number(isCurrent(a)) || byKillOrder(b, a));
+  return new Set(irreplaceable.slice(0, Math.max(0, wanted)).map(({ id }) => id));
 }
