@@ -32,7 +32,7 @@ const RETRY_PAUSE_MS = 250;
 export async function withRetries<T>(attempts: RetryableRequest<T>): Promise<T> {
   const { honoursKeys, isFinal, send, signal, unknownMs, unreachableMs, waitMs = 0 } = attempts;
   const startedMs = systemClock.now().monotonicMs;
-  let heldMs: number | undefined;
+  let longPollMs: number | undefined;
   let unknown: MesoError | undefined;
   for (;;) {
     let isRepeatable = true;
@@ -47,8 +47,8 @@ export async function withRetries<T>(attempts: RetryableRequest<T>): Promise<T> 
       if (error.code === 'OUTCOME_UNKNOWN') unknown ??= error;
       else if (error.code !== 'NO_LEADER' && !isRetried) throw unknown ?? error;
       const elapsedMs = systemClock.now().monotonicMs - startedMs;
-      heldMs ??= Math.min(elapsedMs, waitMs);
-      const waitedMs = elapsedMs - heldMs;
+      longPollMs ??= Math.min(elapsedMs, waitMs);
+      const waitedMs = elapsedMs - longPollMs;
       if (unknown === undefined ? waitedMs >= unreachableMs : !isRepeatable || waitedMs >= unknownMs)
         throw unknown ?? error;
       await pause(RETRY_PAUSE_MS, signal);

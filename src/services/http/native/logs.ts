@@ -11,7 +11,7 @@ import type { logHeaders } from '../../api/resources.js';
 import type { ApiRequest } from '../api-request.js';
 import { locateTask, type TaskLocation } from './locate-task.js';
 import { defineRoute } from './route.js';
-import { countWaits, holdRequest } from './waits.js';
+import { countWaits, longPoll } from './waits.js';
 
 const BYTES = 'application/octet-stream';
 /**
@@ -46,7 +46,7 @@ export const LOG_ROUTE = defineRoute(
     const access = { authorities: server.authorities?.(), authorization: () => authorization };
     // A read without `wait` also counts towards the limit on waiting requests, because it holds connections and a
     // buffer.
-    const part = await holdRequest(request, { server, waitMs }, async (over) => {
+    const part = await longPoll(request, { server, waitMs }, async (over) => {
       const reader = new TaskLogReader(request, new OperatorClient({ masters: server.masters, access }), name);
       try {
         for (;;) {

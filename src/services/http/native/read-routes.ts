@@ -34,7 +34,7 @@ import { pageReply } from './pages.js';
 import { defineRoute, type NativeRoute, type RouteInput } from './route.js';
 import { requireProject } from './submit.js';
 import { verdictFeedOf } from './verdict-feed.js';
-import { holdRequest } from './waits.js';
+import { longPoll } from './waits.js';
 
 export const READ_ROUTES: readonly NativeRoute[] = [
   defineRoute('listProjects', ({ permissions, services: { jobs, view } }, { query }) =>
@@ -117,7 +117,7 @@ export const READ_ROUTES: readonly NativeRoute[] = [
     if (page.events.length > 0 || page.reset || waitMs === 0) return jsonReply(page);
     const wait = (signal: AbortSignal) =>
       feed.readEvents(request.permissions, { ...query, after: page.cursor }, signal);
-    return jsonReply(await holdRequest(request, { server, waitMs }, wait));
+    return jsonReply(await longPoll(request, { server, waitMs }, wait));
   }),
 ];
 
@@ -135,7 +135,7 @@ async function replyWhenSettled(
   let resource = read();
   if (resource?.verdict.state === 'pending' && waitMs > 0) {
     const feed = verdictFeedOf(request.services);
-    await holdRequest(request, { server, waitMs }, (signal) => feed.untilSettled(subject, version, signal));
+    await longPoll(request, { server, waitMs }, (signal) => feed.untilSettled(subject, version, signal));
     resource = read();
   }
   if (resource === undefined) throw notFound(subject.kind, name);

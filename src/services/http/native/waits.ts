@@ -26,7 +26,7 @@ export function countWaits(services: ActiveScheduler): number {
  * Runs `wait`, which must resolve once its signal aborts. Rejects with OVERLOADED if too many requests wait, and with
  * NO_LEADER if the client has to repeat the request.
  */
-export async function holdRequest<Result>(
+export async function longPoll<Result>(
   { exchange, permissions, services }: ApiRequest,
   { server, waitMs }: { readonly server: ServerContext; readonly waitMs: number },
   wait: (signal: AbortSignal) => Promise<Result>,
