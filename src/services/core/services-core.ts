@@ -100,7 +100,8 @@ export class ServicesCore implements Core<ServicesEvent, ServicesEffect> {
     context.state.haveBackupInputsChanged = false;
     context.kills.send(context);
     this.#sendRoles();
-    this.#hasMore = hasWork || hasApps || hasOffers || context.changed.size + context.changedProjects.size > 0;
+    const hasChanges = hasApps || context.changed.size + context.changedProjects.size > 0;
+    this.#hasMore = hasWork || hasOffers || hasChanges;
     return context.outbox.take();
   }
 
@@ -121,10 +122,8 @@ export class ServicesCore implements Core<ServicesEvent, ServicesEffect> {
   #handle(event: ServicesEvent): void {
     const context = this.#context;
     const { state, offerManager, outbox, options, jobsHost, volumes } = context;
-    assert(
-      state.isLoaded || event.kind === 'loaded' || event.kind === 'tick' || event.kind === 'ingresses',
-      'stored state must be loaded before other events are handled',
-    );
+    const needsNoState = event.kind === 'loaded' || event.kind === 'tick' || event.kind === 'ingresses';
+    assert(state.isLoaded || needsNoState, 'stored state must be loaded before other events are handled');
     switch (event.kind) {
       case 'loaded':
         load(context, event);

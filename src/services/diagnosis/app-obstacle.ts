@@ -292,7 +292,8 @@ function findDeletedMember({ ready, reservations = [], spec }: AppFacts): Obstac
   if (!spec.hasMembers || ready >= spec.instances) return undefined;
   for (const { memberIndex: index = spec.instances, obstacle, place, state } of reservations) {
     const isReplaced = reservations.some((other) => other.memberIndex === index && other.state !== 'released');
-    if (state !== 'released' || obstacle !== 'away' || index >= spec.instances || isReplaced) continue;
+    const isStranded = state === 'released' && obstacle === 'away';
+    if (!isStranded || index >= spec.instances || isReplaced) continue;
     return {
       code: 'agent-unreachable',
       cause: `the volume of ${memberNameOf(spec, index)} is being deleted, but its task may still run on ${place.host}, which is not connected`,

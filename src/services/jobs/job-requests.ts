@@ -446,7 +446,7 @@ function prepareRun(
   );
   const tied = whyNotUseSecrets({ spec: { ...spec, run: own }, account: author }, host);
   if (tied !== undefined) return refuse(409, `cannot start job "${spec.id}": ${tied}`);
-  const isAsIs = definition === undefined && args === undefined && env === undefined && settings === undefined;
+  const isAsIs = [definition, args, env, settings].every((override) => override === undefined);
   // A job that is only started by hand is a name for its runs, so a corrected command must clear its failure.
   const isAutomatic = stored.schedules.length > 0 || stored.dependencies !== undefined || host.isInProject(stored);
   const created = newRun({
@@ -486,7 +486,8 @@ function commandLineOf({ args = [], cmd }: RunSpec): string {
  */
 function findExceededQueueLimit(table: JobTable, ownRole: string, boundRoles: BoundRoles): string | undefined {
   const largestShare = shareOf(WAITING_RUNS.max, 0);
-  let [total, own] = [0, 0];
+  let total = 0;
+  let own = 0;
   for (const [role, count] of table.waitingByRole) {
     const isOwn = isBoundTo(boundRoles, role);
     total += isOwn || role === ownRole ? count : Math.min(count, largestShare);

@@ -53,7 +53,8 @@ export function newMember(run: Run, index: number): Run {
 
 /** Returns how many members of an active run may start now, or why none may. */
 export function countStartableMembers(run: Run, table: MemberTable, now: number): Omit<RunCounts, 'live'> {
-  const [set, isPaused] = [table.of(run), table.limit.isPaused(run)];
+  const set = table.of(run);
+  const isPaused = table.limit.isPaused(run);
   const { active, total, waiting } = set.counts;
   if (waiting === 0 || mustStopMembers(run, set) || (isGang(run) && run.state !== 'waiting')) return { ready: 0 };
   if (isGang(run)) return isPaused ? { ready: 0, blocker: { type: 'task-limit' } } : { ready: total };

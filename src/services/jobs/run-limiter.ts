@@ -130,7 +130,8 @@ export class RunLimiter {
   claimDecided(run: Run, isRefused: boolean): void {
     const account = this.#accounts.get(run.account);
     if (account === undefined || (!isRefused && account.entries.get(run.id)?.refusal === undefined)) return;
-    const [key, refusal] = [needsKeyOf(run), isRefused ? ++this.#refusals : undefined];
+    const key = needsKeyOf(run);
+    const refusal = isRefused ? ++this.#refusals : undefined;
     for (const entry of account.line) if (needsKeyOf(entry.run) === key) entry.refusal = refusal;
     account.isSorted = false;
     this.#changed.add(account);
@@ -185,7 +186,8 @@ export class RunLimiter {
   #needsOf({ account: name, spec: { run } }: Run, host: JobSchedulerContext): Entry['needs'] {
     return host.runLimits.of(run.role, name).flatMap(({ account_limit, role }) =>
       SCALAR_NAMES.flatMap((resource) => {
-        const [limit, milli] = [account_limit?.[resource]?.value, toMilli(run[resource])];
+        const limit = account_limit?.[resource]?.value;
+        const milli = toMilli(run[resource]);
         if (limit === undefined || milli === 0) return [];
         const account: Account = this.#accounts.get(name) ?? {
           entries: new Map(),

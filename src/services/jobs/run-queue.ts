@@ -268,7 +268,8 @@ export class RunQueue implements QueueView, JobQueueHooks {
       maxRuntime: maxRuntimeOf(run),
     };
     const { gpuFailures, launches } = this.#deps.host;
-    const [avoidedAgents, trialAgents] = [launches.avoidedBy(run.id), gpuFailures.dueForTrial(run.id)];
+    const avoidedAgents = launches.avoidedBy(run.id);
+    const trialAgents = gpuFailures.dueForTrial(run.id);
     return { ...demand, positions, traits, avoidedAgents, trialAgents };
   }
 
@@ -359,7 +360,8 @@ function createGroup({ avoided, run }: Entry, since: number): Group {
 
 /** Returns the index of `entry` in a group, by binary search. */
 function countOlder(runs: readonly OrderedRun[], entry: OrderedRun): number {
-  let [low, high] = [0, runs.length];
+  let low = 0;
+  let high = runs.length;
   while (low < high) {
     const middle = (low + high) >> 1;
     if (isOlder(runs[middle] ?? entry, entry)) low = middle + 1;

@@ -461,8 +461,8 @@ export class RunTracker {
   #launchLeftMs({ ending, id, isSeen }: Run, { connectedForMs, launchTimeoutMs, now }: JobSchedulerContext): number {
     // Leave a task that its agent has not confirmed to reconciliation, which does not consume an attempt.
     const updatedAt = isSeen === true ? this.#launching.get(id) : undefined;
-    if (updatedAt === undefined || ending !== undefined || this.#table.stalls.has(id) || this.#unreachable.has(id))
-      return Number.POSITIVE_INFINITY;
+    const isStalled = this.#table.stalls.has(id) || this.#unreachable.has(id);
+    if (updatedAt === undefined || ending !== undefined || isStalled) return Number.POSITIVE_INFINITY;
     return launchTimeoutMs - Math.min(now.monotonicMs - updatedAt, connectedForMs);
   }
 

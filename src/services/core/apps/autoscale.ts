@@ -58,7 +58,7 @@ function autoscaleApp(context: ServicesContext, appEntry: AppEntry, range: Autos
   const needed = recommendCount(load, range.cpu, count, placed);
   const wanted = Math.min(range.max, Math.max(range.min, needed));
   const atMs = context.now.monotonicMs;
-  // Without recommendations for this version (after a blocker, a change or a takeover), seed the scale-down window with
+  // Without recommendations for this version (after a blocked period, a change or a takeover), seed the scale-down window with
   // the current count.
   const known = appEntry.autoscaling?.version === app.version ? appEntry.autoscaling.recommendations : undefined;
   const higher = (known ?? [{ count, atMs }]).filter((one) => one.count > wanted && atMs - one.atMs < SHRINK_WINDOW_MS);
@@ -99,7 +99,8 @@ function findBlocker(
   if (waiting > 0 && rollout?.state === 'rolling' && rollout.isPromoted !== false) return undefined;
   // An overload keeps a deployment from finishing, and without old instances there is nothing else to take the load.
   const isAdvancing = rollout === undefined || rollout.state === 'rolling' || rollout.state === 'returning';
-  if (isOverloaded && isAdvancing && rollout?.isPromoted !== false && instanceIndex.configCount === 1) return undefined;
+  const isUniform = rollout?.isPromoted !== false && instanceIndex.configCount === 1;
+  if (isOverloaded && isAdvancing && isUniform) return undefined;
   if (isRolloutActive(rollout) || state.lockOf(app.spec.id) !== undefined || isBeingReleased(state, app))
     return 'a deployment is in progress';
   // Suspend autoscaling after an unfinished deployment, because added instances would run the failed version.

@@ -72,7 +72,8 @@ export function findAppLosses(view: ServicesView, { isDeleting, spec }: App, now
 
 /** Returns the more urgent of a lost ingress and what keeps visitors from a connected one. */
 export function findIngressProblem(view: ServicesView, app: App, now: number): ServiceProblem | undefined {
-  const [ofLoss, ofVisitors] = [findLossProblem(view, app, now), findVisitorProblem(view, app, now)];
+  const ofLoss = findLossProblem(view, app, now);
+  const ofVisitors = findVisitorProblem(view, app, now);
   return ofLoss?.severity !== 'bad' && ofVisitors?.severity === 'bad' ? ofVisitors : (ofLoss ?? ofVisitors);
 }
 

@@ -62,7 +62,8 @@ function isFallbackUnplaceable(
   { isHalted, target }: SlotPlan,
 ): boolean {
   const isOldWaiting = instances.every((instance) => isQueued(instance) && instance.configId !== target);
-  return isOverdue && isOldWaiting && isEligible && availability === 'active' && !isHalted;
+  const mayLaunch = isEligible && availability === 'active' && !isHalted;
+  return isOverdue && isOldWaiting && mayLaunch;
 }
 
 function instancesToEnd(slot: Slot, { fallback, isHalted, target }: SlotPlan): readonly Instance[] {
@@ -77,10 +78,9 @@ function instancesToEnd(slot: Slot, { fallback, isHalted, target }: SlotPlan): r
   );
   if (withdrawn.length > 0 || isHalted || !isConnected(availability)) return withdrawn;
   const tasks = instances.filter(hasConfirmedTask);
+  const isOutdated = ({ configId }: Instance) => configId !== target && configId !== fallback;
   if (!isUpdating || (isEligible && availability !== 'active'))
-    return tasks.filter(
-      (one) => one.hasBeenReady !== true && !isCompleted(one) && one.configId !== target && one.configId !== fallback,
-    );
+    return tasks.filter((one) => one.hasBeenReady !== true && !isCompleted(one) && isOutdated(one));
   const current = tasks
     .filter(({ configId }) => isEligible && configId === target)
     .sort(createAgeComparator('OLDEST_FIRST'));
@@ -125,7 +125,7 @@ function isUnreachable({ phase }: Instance): boolean {
 
 /** Whether the task is placed, starting, running or finished. Running counts only once a status update confirms it. */
 function hasConfirmedTask({ finished, phase, task }: Instance): boolean {
-  return (
-    finished !== undefined || phase === 'placed' || phase === 'starting' || (phase === 'running' && task !== undefined)
-  );
+  const isLaunching = phase === 'placed' || phase === 'starting';
+  const isRunning = phase === 'running' && task !== undefined;
+  return finished !== undefined || isLaunching || isRunning;
 }

@@ -71,10 +71,9 @@ export function isRestoredExceptForAgents(view: ServicesView, { lastConfigChange
     return obstacle === 'absent' || obstacle === 'away' || (obstacle !== undefined && phase === 'waiting');
   };
   const others = instances.filter((one) => !lacksAgent(one));
+  const isOneOfSeveral = others.length > 0 && others.length < instances.length;
+  if (!isOneOfSeveral || instances.length !== spec.instances) return false;
   return (
-    others.length > 0 &&
-    others.length < instances.length &&
-    instances.length === spec.instances &&
     instances.every(({ configId }) => configId === lastConfigChangeAt) &&
     others.every((one) => instanceStatusOf(one) === 'ready')
   );

@@ -162,7 +162,8 @@ function fullest(groups: readonly Instance[][]): Instance[] | undefined {
 
 function isFuller(a: readonly Instance[], b: readonly Instance[]): boolean {
   if (a.length !== b.length) return a.length > b.length;
-  const [x, y] = [a[0] as Instance, b[0] as Instance];
+  const x = a[0] as Instance;
+  const y = b[0] as Instance;
   const order = ORDER.indexOf(instanceStatusOf(x)) - ORDER.indexOf(instanceStatusOf(y));
   return order !== 0 ? order < 0 : x.id < y.id;
 }

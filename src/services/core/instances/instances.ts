@@ -38,6 +38,14 @@ import { unusedTaskNumber } from './task-numbers.js';
 const LAUNCH_PHASES: ReadonlySet<InstancePhase> = new Set(['placed', 'starting', 'running']);
 const NO_RESULTS: Instance['health'] = [];
 
+function affectsReconciler(before: Instance, after: Instance): boolean {
+  if (before.configId !== after.configId || before.finished !== after.finished) return true;
+  const status = instanceStatusOf(after);
+  if (instanceStatusOf(before) !== status) return true;
+  // The status 'leaving' covers ready, unready and unconfirmed instances.
+  return status === 'leaving' && (before.isReady !== after.isReady || before.task !== after.task);
+}
+
 /** Replaces an instance record, publishes the resulting events, and marks the app for reconciliation if needed. */
 export function put(context: ServicesContext, appEntry: AppEntry, given: Instance): Instance {
   const isBackend = appEntry.app.spec.hasMembers
@@ -50,16 +58,7 @@ export function put(context: ServicesContext, appEntry: AppEntry, given: Instanc
   appEntry.replace(instance);
   context.state.backendChanges.instanceChanged(before, instance);
   if (isRoutineLaunch(context, appEntry, before, instance)) context.reconcileInBatch(instance.appId);
-  else if (
-    before === undefined ||
-    before.configId !== instance.configId ||
-    before.finished !== instance.finished ||
-    instanceStatusOf(before) !== instanceStatusOf(instance) ||
-    // The status 'leaving' covers ready, unready and unconfirmed instances.
-    (instanceStatusOf(instance) === 'leaving' &&
-      (before.isReady !== instance.isReady || before.task !== instance.task)) ||
-    (appEntry.slots?.dirty.size ?? 0) > 0
-  )
+  else if (before === undefined || affectsReconciler(before, instance) || (appEntry.slots?.dirty.size ?? 0) > 0)
     context.changed.add(instance.appId);
   // The reconciler starts and stops leader checks, and stops the leader last.
   const isLeaderChanged = before?.isLeader !== instance.isLeader;

@@ -59,7 +59,8 @@ export class AgentLoads {
 
   /** Updates the sums for one instance. `before` is undefined for an addition, `after` for a removal. */
   instanceChanged(appEntry: AppEntry, before: Instance | undefined, after: Instance | undefined): void {
-    const [from, to] = [usedAgentOf(before), usedAgentOf(after)];
+    const from = usedAgentOf(before);
+    const to = usedAgentOf(after);
     if (from === to && before?.configId === after?.configId) return;
     const appId = appEntry.app.spec.id;
     if (before && from !== undefined) this.#leave(appId, [from, this.#count(appEntry, before, -1)]);
@@ -130,7 +131,8 @@ export class AgentLoads {
   /** Counts up to `max` instances that have not waited too long for a place, and sets a timer for the first to do so. */
   #countAwaited(context: ServicesContext, appId: string, max: number): number {
     const index = context.state.appEntry(appId)?.instanceIndex;
-    let [count, delayMs] = [0, Infinity];
+    let count = 0;
+    let delayMs = Infinity;
     for (const configId of index?.configIds() ?? [])
       for (const { phaseSince } of index?.of(configId).waiting.values() ?? []) {
         if (count >= max) break;
@@ -215,7 +217,8 @@ export class AgentLoads {
    * The master would consider the agent free.
    */
   isKeptForGpus(context: ServicesContext, candidate: ClaimCandidate, agent: SchedulerAgent): boolean {
-    const [{ priority, profile }, now] = [candidate, context.now.unixMs];
+    const { priority, profile } = candidate;
+    const now = context.now.unixMs;
     if (!profile.sparesGpus || !hasGpus(agent)) return false;
     const isKeptWithout = (isOmitted?: RunFilter) => {
       const timeline = this.timelineOf(context, agent, [], isOmitted);
@@ -246,7 +249,8 @@ export class AgentLoads {
 
   roomBesideApps(agent: SchedulerAgent): ScalarMilliAmounts {
     this.cost++;
-    const [size, apps] = [sizeOf(agent), this.#ofApps.get(agent.id)];
+    const size = sizeOf(agent);
+    const apps = this.#ofApps.get(agent.id);
     return buildTaskSize((name) => size[name] - (apps?.[name] ?? 0));
   }
 }

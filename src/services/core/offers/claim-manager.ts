@@ -250,7 +250,8 @@ export class ClaimManager implements ClaimHandler {
 
   /** Adds claims for the agents of overdue slots. The master may otherwise offer the remaining quota elsewhere. */
   #steer(context: ServicesContext, role: string, claimants: readonly Claimant[]): readonly Claimant[] {
-    const [plan, current = []] = [this.#plans.byRole.get(role), this.#claims.get(role)];
+    const plan = this.#plans.byRole.get(role);
+    const current = this.#claims.get(role) ?? [];
     if (plan === undefined || this.#roleClaimOf(context, role)?.maxRunTasks !== undefined) return claimants;
     const { at, byKey } = plan.listSteering(current.some(({ status }) => status?.state === 'HOLDING'));
     if (at > context.now.monotonicMs) {
@@ -288,14 +289,7 @@ export class ClaimManager implements ClaimHandler {
       const pool = this.#plans.loads.poolOf(context, profile, nodes);
       const known = this.#find(role, key);
       const { isPreempting } = factsOf(known?.status);
-      const isCovered = ahead.some(
-        (one) =>
-          one.pool === pool &&
-          one.candidate.profile.borrows === profile.borrows &&
-          one.candidate.profile.sparesGpus === profile.sparesGpus &&
-          (one.candidate.nodes ?? 1) <= nodes &&
-          covers(profile.amounts, one.candidate.profile.amounts),
-      );
+      const isCovered = ahead.some((one) => one.pool === pool && needsNoMoreThan(one.candidate, candidate));
       if ((isCovered && !isPreempting) || !this.#isDue(context, candidate)) continue;
       if (!isPreempting && plan?.isBehindInQuota(candidate) === true) continue;
       const claimant = this.#claimantOf(context, candidate, pool, known);
@@ -479,7 +473,8 @@ export class ClaimManager implements ClaimHandler {
     if (claim.steersTo !== undefined) return;
     claim.status = status;
     claim.pins = pinsIn(status);
-    const [appEntry, reason] = [context.state.appEntry(claim.candidate.id), waitReasonOf(status)];
+    const appEntry = context.state.appEntry(claim.candidate.id);
+    const reason = waitReasonOf(status);
     if (claimStateOf(status) !== 'pending') {
       const quotaLimit = reason.type === 'limit' ? (reason.message ?? '') : undefined;
       const volume = claim.candidate.id.slice(1);
@@ -520,6 +515,11 @@ export class ClaimManager implements ClaimHandler {
     if (status.reason === 'AGENTS_CLAIMED' || claim.throttle.state === 'draining') return;
     this.#skip(context, claim, status);
   }
+}
+
+function needsNoMoreThan({ nodes = 1, profile }: ClaimCandidate, other: ClaimCandidate): boolean {
+  const hasSameRules = profile.borrows === other.profile.borrows && profile.sparesGpus === other.profile.sparesGpus;
+  return hasSameRules && nodes <= (other.nodes ?? 1) && covers(other.profile.amounts, profile.amounts);
 }
 
 /** Returns the first accepted apps of each role, as many as can have claims. */

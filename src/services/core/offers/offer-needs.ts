@@ -61,7 +61,8 @@ export function needOfTasks(
   const isRare = equalities.length < profile.fixed.length && capacity.of(profile).agents <= MAX_AGENT_IDS;
   // Work that suits no agent gets one offer first, which shows the reason.
   const isListed = misses >= LIST_AFTER_MISSES || (isRare && capacity.of(profile).agents > 0);
-  const isPrivate = isListed || isSpreading || misses > 0 || profile.sharedVolumes.length > 0;
+  const isNarrowed = isListed || isSpreading || profile.sharedVolumes.length > 0;
+  const isPrivate = isNarrowed || misses > 0;
   const [volume] = profile.sharedVolumes;
   const copy = volume === undefined ? undefined : state.reservations.currentCopyOf(volume);
   const counted = countedConstraintsOf(demand, () => spreadCandidatesOf(context, demand));
@@ -111,7 +112,8 @@ export function needsOfBoundTasks(
   history: SearchHistory,
   limit: number,
 ): readonly OfferNeed[] {
-  let [asked, others]: [string[], string[]] = [[], []];
+  const asked: string[] = [];
+  let others: string[] = [];
   for (const id of agentIds) {
     (history.askedAgents?.has(id) === true ? asked : others).push(id);
     if (others.length === BATCHES_TO_DRAW_FROM * limit) break;

@@ -87,7 +87,8 @@ export class OfferRequester {
   update(): void {
     const { context, deps } = this;
     if (this.#changed.size > 0) this.#applyChanges();
-    let [slots, busy] = [context.maxLaunching - context.launching, 0];
+    let slots = context.maxLaunching - context.launching;
+    let busy = 0;
     for (const { askedTasks, states } of this.#roles.values()) {
       slots -= askedTasks;
       if (states.queue.size > 0 || askedTasks > 0) busy++;
@@ -200,7 +201,8 @@ export class OfferRequester {
     const demands = this.#demandsOf(role, id, 1, []);
     const appEntry = context.state.appEntry(id);
     if (appEntry === undefined) {
-      const [[demand], run] = [demands, this.#runOf(role, id)];
+      const [demand] = demands;
+      const run = this.#runOf(role, id);
       if (demand === undefined || run === undefined) return [];
       const tasks = run.nodes ?? Math.min(run.countWaiting(), allowance.tasks);
       const agents = run.nodes ?? (hasCountedConstraints(run.spec.constraints) ? Math.min(tasks, allowance.offers) : 1);

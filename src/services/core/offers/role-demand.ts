@@ -140,7 +140,8 @@ export class RoleDemandTracker {
   #reportRuns({ options }: ServicesContext, role: string): readonly OfferBudget[] {
     const reported: ReportedRuns = this.#reportedRuns.get(role) ?? 'none';
     const queue = this.#hasBudgets ? options.jobs?.queue : undefined;
-    const [hasRuns, borrows] = [queue?.roles.includes(role) === true, queue?.hasBorrowers(role) === true];
+    const hasRuns = queue?.roles.includes(role) === true;
+    const borrows = queue?.hasBorrowers(role) === true;
     if (hasRuns) this.#reportedRuns.set(role, borrows ? 'borrowing' : 'waiting');
     else this.#reportedRuns.delete(role);
     const isKnown = !borrows && reported === (hasRuns ? 'waiting' : 'none');

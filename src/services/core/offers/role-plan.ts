@@ -331,7 +331,8 @@ export class RolePlan {
         return agent?.total && this.#timelineOf(agent, added);
       },
       gpuRuleOf: ({ spec, traits, waiting }, agentId) => {
-        const [agent, profile] = [context.state.agents.get(agentId), resourceProfileOf(spec)];
+        const agent = context.state.agents.get(agentId);
+        const profile = resourceProfileOf(spec);
         if (agent === undefined || !hasGpus(agent)) return 'none';
         const nodes = traits?.gangId === undefined ? 1 : waiting.length;
         return leavesReserve(profile, agent) || overlaps(loads.poolOf(context, profile, nodes), [agent])

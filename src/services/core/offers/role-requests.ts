@@ -310,7 +310,8 @@ export class RoleRequests {
       if (ready.length > 0 && allowance.tasks <= 0) continue;
       this.#changed.delete(request);
       // What one waiter has declined may suit another, so a shared request starts again.
-      const isReplaced = ready.length > 0 && hasDeclined && need.isComplete && !need.isPrivate;
+      const isShared = need.isComplete && !need.isPrivate;
+      const isReplaced = ready.length > 0 && hasDeclined && isShared;
       if ((isReplaced || waiters.size === 0) && this.#byId.delete(request.id)) withdrawn.push(request.id);
       if (waiters.size === 0) this.#unlist(request);
       if (ready.length > 0) listed.push(this.#list(request, ready, allowance));
@@ -325,7 +326,9 @@ export class RoleRequests {
       this.#byId.set(request.id, request);
     }
     this.#active.add(request);
-    let [offers, agents, priority] = [0, 0, 0];
+    let offers = 0;
+    let agents = 0;
+    let priority = 0;
     for (const [{ misses, rank }, need] of ready) {
       offers += this.#offersFor(need, allowance);
       // A search widens as it rejects offers. The searches of a role share one allowance.
@@ -416,7 +419,8 @@ export class RoleRequests {
    * not ask take part too, unless they fit no offer or would overtake an app.
    */
   admitsRuns(key: string): boolean {
-    const [waiter, next] = [this.waiters.get(key), this.states.queue.first?.rank];
+    const waiter = this.waiters.get(key);
+    const next = this.states.queue.first?.rank;
     if (waiter === undefined || waiter.state === 'asking') return waiter !== undefined;
     const fits = ({ need }: TrackedRequest) => need.amounts === undefined || covers(this.#largestOffer, need.amounts);
     if (waiter.state === 'parked' && !waiter.requests.some(fits)) return false;

@@ -166,9 +166,10 @@ export class ReleaseRunner {
     const { jobs, outbox, state } = this.#context;
     const pulls = new Map<string, ReleaseFailure>();
     for (const [serviceId, { change }] of Object.entries(release.steps)) {
-      const [deployed, target] = [deployedServiceOf(state, jobs, serviceId), targetOf(release.plan, serviceId)];
-      if (deployed === undefined || target?.kind !== 'app' || change !== 'update' || target.spec.instances === 0)
-        continue;
+      const deployed = deployedServiceOf(state, jobs, serviceId);
+      const target = targetOf(release.plan, serviceId);
+      if (deployed === undefined || change !== 'update') continue;
+      if (target?.kind !== 'app' || target.spec.instances === 0) continue;
       const { imageDigests, spec } = target;
       const stopsFirst = isResidentApp(spec) || neverRunsTwice(spec) || spec.upgradeStrategy.minimumHealthCapacity < 1;
       const isSame = isDeepEqual(imagesOfService(target), imagesOfService(deployed));
@@ -258,8 +259,8 @@ export class ReleaseRunner {
     const isChecking = this.#checksOf(release, progress).some(
       (check) => check.comparison.failure === undefined && isSuspect(this.#context, check),
     );
-    const isHalted =
-      isPaused || isChecking || release.obstacle?.code === 'running' || steps.some(([, step]) => isMigrating(step));
+    const awaitsWork = release.obstacle?.code === 'running' || steps.some(([, step]) => isMigrating(step));
+    const isHalted = isPaused || isChecking || awaitsWork;
     const elapsedMs = progress.clock.update(now.monotonicMs, !isHalted);
     const deadlineMs = release.plan.spec.release.deadlineSeconds * 1000;
     if (elapsedMs < deadlineMs + (release.state === 'stabilizing' ? this.#stableForMs(release) : 0)) return undefined;

@@ -34,14 +34,10 @@ export function limitMemberStops(
   // The reconciler chooses within one configuration, but the leader must also wait for those of other configurations.
   const outdated = first.why === 'rollout' ? listOutdatedMembers(state, app) : [];
   // A leader that fails its health check goes first, because no other member may stop meanwhile.
-  const next = [first.instance, ...outdated].find(
-    (one) =>
-      one.phase === 'running' &&
-      one.task !== undefined &&
-      !(one.isLeader && one.isHealthy !== false && outdated.length > 1) &&
-      !isIrreplaceable(one) &&
-      findMissingMember(state, app, [one], now.unixMs) === undefined,
-  );
+  const mustGoLast = (one: Instance) => one.isLeader && one.isHealthy !== false && outdated.length > 1;
+  const next = [first.instance, ...outdated]
+    .filter((one) => one.phase === 'running' && one.task !== undefined && !mustGoLast(one))
+    .find((one) => !isIrreplaceable(one) && findMissingMember(state, app, [one], now.unixMs) === undefined);
   if (next !== undefined) return [{ instance: next, why: first.why }];
   context.awaitingAgents.add(app.spec.id);
   const mayChange = ({ failures, isHealthy, isLeader, isReady, phase }: Instance) =>

@@ -67,7 +67,8 @@ export function reconcileAllAgentsApp(
 function planOf(context: ServicesContext, appEntry: AppEntry): SlotPlan {
   const { state } = context;
   const { app, rollout } = appEntry;
-  const [target, previous] = [app.lastConfigChangeAt, fallbackOf(appEntry)];
+  const target = app.lastConfigChangeAt;
+  const previous = fallbackOf(appEntry);
   const isInCrashLoop =
     rollout?.state === 'rolling' && appEntry.instanceIndex.findCrashLoop(target, context.now.unixMs) !== undefined;
   const isHalted =

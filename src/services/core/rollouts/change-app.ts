@@ -48,8 +48,8 @@ export function changeApp(context: ServicesContext, wanted: AppChangeRequest): A
   if (spec === null) return before && deleteApp(context, before, wanted);
   if (before === undefined) return createApp(context, wanted, spec);
   const isSettled = before.rollout === undefined || before.rollout.state === 'returned';
-  const isUntouched =
-    isSettled && !before.app.isDeleting && !wanted.restarts && !changesPins(before.app, wanted.imageDigests);
+  const isSteady = isSettled && !before.app.isDeleting;
+  const isUntouched = isSteady && !wanted.restarts && !changesPins(before.app, wanted.imageDigests);
   if (isUntouched && isDeepEqual(before.app.spec, spec)) return undefined;
   return updateApp(context, before, wanted, spec);
 }

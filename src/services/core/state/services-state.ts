@@ -505,7 +505,9 @@ export class ServicesState implements ServicesView {
   waitOf(appId: string): LaunchQueueStatus | undefined {
     const appEntry = this.#entries.get(appId);
     if (appEntry === undefined) return undefined;
-    let [count, since, delayLeftMs] = [0, Number.POSITIVE_INFINITY, 0];
+    let count = 0;
+    let since = Number.POSITIVE_INFINITY;
+    let delayLeftMs = 0;
     for (const configId of appEntry.instanceIndex.configIds())
       for (const instance of appEntry.instanceIndex.of(configId).waiting.values()) {
         count++;

@@ -100,5 +100,6 @@ function startableConfigIdOf(context: ServicesContext, appEntry: AppEntry, { id,
     obstacle !== undefined ||
     hasFailingNewVolume(reservation) ||
     ((missing ?? failure) !== undefined && shortfallOf(app.spec, sizing) !== undefined);
-  return isBlocked && from !== undefined && rollout?.instancesBefore && fits(from) ? from : configId;
+  const hadInstances = from !== undefined && Boolean(rollout?.instancesBefore);
+  return isBlocked && hadInstances && fits(from) ? from : configId;
 }

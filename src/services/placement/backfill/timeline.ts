@@ -45,7 +45,10 @@ export function isKnownTime(at: number, now: number): boolean {
 }
 
 export function covers(free: ScalarMilliAmounts, { cpus, disk, gpus, mem }: ScalarMilliAmounts): boolean {
-  return (gpus === 0 || gpus <= free.gpus) && cpus <= free.cpus && mem <= free.mem && (disk === 0 || disk <= free.disk);
+  const hasGpus = gpus === 0 || gpus <= free.gpus;
+  const hasDisk = disk === 0 || disk <= free.disk;
+  const hasCpusAndMem = cpus <= free.cpus && mem <= free.mem;
+  return hasGpus && hasCpusAndMem && hasDisk;
 }
 
 export class Timeline {
@@ -68,7 +71,8 @@ export class Timeline {
     private readonly now: number,
   ) {
     const { cpus, disk, gpus, mem } = total;
-    const [spareCpus, spareMem] = [cpus * (1 - GPU_RESERVE), mem * (1 - GPU_RESERVE)];
+    const spareCpus = cpus * (1 - GPU_RESERVE);
+    const spareMem = mem * (1 - GPU_RESERVE);
     const step = { at: now, cpus, mem, disk, gpus, spareCpus, spareMem, sparing: 0 };
     const later: Step[] = [];
     for (const use of uses.toSorted((a, b) => b.endsAt - a.endsAt || 0)) {
@@ -168,7 +172,8 @@ export class Timeline {
 
   #needOf(load: Load): Need {
     const { cpus, disk, gpus, mem } = load.amounts;
-    const [spareCpus, spareMem] = [this.#beyondReserve(load, 'cpus'), this.#beyondReserve(load, 'mem')];
+    const spareCpus = this.#beyondReserve(load, 'cpus');
+    const spareMem = this.#beyondReserve(load, 'mem');
     return { cpus, mem, disk, gpus, spareCpus, spareMem, sparesGpus: load.sparesGpus === true };
   }
 
