@@ -36,10 +36,10 @@ export class RunLoads {
     return toUses(isOmitted === undefined ? units : units.filter(({ spec }) => !isOmitted(spec.run)), now);
   }
 
-  usesIn(includes: (role: string) => boolean, now: number): readonly Use[] {
+  usesIn(includes: (role: string) => boolean, now: number, isOmitted?: RunFilter): readonly Use[] {
     const units = [...this.#byAgent.values()].flatMap((byId) => [...byId.values()]);
     return toUses(
-      units.filter(({ spec }) => includes(spec.run.role)),
+      units.filter(({ spec }) => includes(spec.run.role) && isOmitted?.(spec.run) !== true),
       now,
     );
   }

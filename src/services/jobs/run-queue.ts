@@ -233,8 +233,8 @@ export class RunQueue implements QueueView, JobQueueHooks {
     return this.loads.usesOn(agentId, this.#deps.host.now.unixMs, isOmitted);
   }
 
-  usesIn(includes: (role: string) => boolean): ReturnType<JobQueueHooks['usesIn']> {
-    return this.loads.usesIn(includes, this.#deps.host.now.unixMs);
+  usesIn(includes: (role: string) => boolean, isOmitted?: RunFilter): ReturnType<JobQueueHooks['usesIn']> {
+    return this.loads.usesIn(includes, this.#deps.host.now.unixMs, isOmitted);
   }
 
   rejected(rejects: ReadonlyMap<string, readonly OfferRejectionCount[]>): void {

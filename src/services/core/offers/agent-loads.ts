@@ -7,7 +7,7 @@ import { toMilli } from '../../../offers/resources/resource-value.js';
 import { isStrictSubroleOf } from '../../../offers/resources/roles.js';
 import { KEEP_MS } from '../../../offers/timing.js';
 import { hasGpus } from '../../placement/backfill/planner.js';
-import { RoleLimits } from '../../placement/backfill/role-limits.js';
+import { type Limit, RoleLimits } from '../../placement/backfill/role-limits.js';
 import { covers, Timeline, type Use } from '../../placement/backfill/timeline.js';
 import { buildTaskSize, SCALAR_NAMES } from '../../placement/capacity.js';
 import { type ResourceProfile, resourceProfileOf, type ScalarMilliAmounts } from '../../placement/resource-profile.js';
@@ -158,9 +158,10 @@ export class AgentLoads {
 
   /**
    * Returns the quota limits of the role and its ancestors that are low enough to refuse work. Empty unless runs wait
-   * in the role.
+   * in the role. `withHeadroom` adds what the guarantees of other roles leave for tasks that do not borrow.
    */
-  limitsOf({ capacity, now, options, quotas }: ServicesContext, role: string): RoleLimits {
+  limitsOf(context: ServicesContext, role: string, withHeadroom = false): RoleLimits {
+    const { capacity, now, options, quotas } = context;
     const queue = options.jobs?.queue;
     const limits = quotas.flatMap((quota) => {
       const includes = (other: string) => other === quota.role || isStrictSubroleOf(other, quota.role);
@@ -177,26 +178,31 @@ export class AgentLoads {
       this.cost += LIMIT_COST * uses.length;
       return { total, uses };
     });
-    return new RoleLimits(limits, now.unixMs);
+    // Borrowers count as free, because the master admits ordinary tasks regardless of them.
+    const headroom = withHeadroom ? this.#listUnguaranteed(context, role, (run) => run.preemptible === true) : [];
+    for (const { uses } of headroom) this.cost += LIMIT_COST * uses.length;
+    return new RoleLimits([...limits, ...headroom], now.unixMs);
   }
 
   /** Returns what the guarantees of other roles leave of the cluster, as a limit that all remaining roles share. */
-  unguaranteedFor({ capacity, now, options, quotas }: ServicesContext, role: string): RoleLimits {
+  unguaranteedFor(context: ServicesContext, role: string): RoleLimits {
+    return new RoleLimits(this.#listUnguaranteed(context, role), context.now.unixMs);
+  }
+
+  #listUnguaranteed({ capacity, options, quotas }: ServicesContext, role: string, isOmitted?: RunFilter): Limit[] {
     const isWithin = (one: string, parent: string) => one === parent || isStrictSubroleOf(one, parent);
     const others = quotas.filter((one) => Object.keys(one.guarantees ?? {}).length > 0 && !isWithin(role, one.role));
     // A role's guarantee includes those of its subroles.
     const outermost = others.filter((one) => !others.some((parent) => isStrictSubroleOf(one.role, parent.role)));
-    if (outermost.length === 0) return new RoleLimits([], now.unixMs);
-    const limits = SCALAR_NAMES.flatMap((name) => {
+    return SCALAR_NAMES.flatMap((name) => {
       const owners = outermost.filter(({ guarantees }) => guarantees?.[name]?.value);
       if (owners.length === 0) return [];
       const left = owners.reduce((rest, one) => rest - (one.guarantees?.[name]?.value ?? 0), capacity.total[name]);
       const includes = (other: string) => !owners.some((owner) => isWithin(other, owner.role));
-      const uses = [...(options.jobs?.queue.usesIn(includes) ?? [])];
+      const uses = [...(options.jobs?.queue.usesIn(includes, isOmitted) ?? [])];
       for (const [other, amounts] of this.#ofAppsByRole) if (includes(other)) uses.push({ amounts, endsAt: Infinity });
       return { total: buildTaskSize((one) => (one === name ? toMilli(Math.max(0, left)) : Infinity)), uses };
     });
-    return new RoleLimits(limits, now.unixMs);
   }
 
   timelineOf(

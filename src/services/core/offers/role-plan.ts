@@ -88,6 +88,8 @@ export class RolePlan {
   #overdrawnRank: number | undefined;
   /** When the pause after failed steering ends, in monotonic ms. */
   #steersFrom = 0;
+  /** True once a due slot has waited in vain for resources that are set aside for the guarantees of other roles. */
+  #hasLackedHeadroom = false;
 
   constructor(
     private readonly context: ServicesContext,
@@ -99,8 +101,14 @@ export class RolePlan {
 
   /** The quota limits and their usage by tasks, read at most once for each plan. Planned slots are not included. */
   get limits(): RoleLimits {
-    this.#limits ??= this.loads.limitsOf(this.context, this.role);
+    this.#limits ??= this.loads.limitsOf(this.context, this.role, this.#plansHeadroom);
     return this.#limits;
+  }
+
+  /** Whether the headroom of other roles counts as a limit. It cannot while runs wait that may borrow it. */
+  get #plansHeadroom(): boolean {
+    const queue = this.context.options.jobs?.queue;
+    return this.#hasLackedHeadroom && queue?.roles.includes(this.role) === true && !queue.hasBorrowers(this.role);
   }
 
   /** Plans again, and returns the planner's cost. */
@@ -281,6 +289,7 @@ export class RolePlan {
       const since = this.#dueSince.get(work.id) ?? Infinity;
       if (context.now.monotonicMs < since + OFFER_WAIT_MS) continue;
       this.#dueSince.delete(work.id);
+      if (this.#detectHeadroom(work)) continue;
       if (this.#maySteer(work)) this.#steersFrom = context.now.monotonicMs + STEER_MS.pause;
       for (const agent of examinedFor(slot)) {
         if (examined.has(agent) || !covers(loads.timelineOf(context, agent).freeNow, work.amounts)) continue;
@@ -289,6 +298,15 @@ export class RolePlan {
       }
     }
     if (this.#dueSince.size === 0) this.#withheld.pruneOffers();
+  }
+
+  /** Returns whether the guarantees of other roles explain a missing offer. If so, they become a limit of the plan. */
+  #detectHeadroom(work: Work): boolean {
+    if (!this.#hasLackedHeadroom && !this.loads.limitsOf(this.context, this.role, true).hasRoom(work)) {
+      this.#hasLackedHeadroom = true;
+      this.#limits = undefined;
+    }
+    return this.#plansHeadroom && !this.limits.hasRoom(work);
   }
 
   /** Whether offers could change the plan: they show where a due slot can start, and what is no longer withheld. */
@@ -325,7 +343,7 @@ export class RolePlan {
       pinsOf,
       offeredOn: (agentId) => offered?.get(agentId),
       vacanciesOn: (agentId) => loads.vacancies.get(agentId),
-      readLimits: () => loads.limitsOf(context, this.role),
+      readLimits: () => loads.limitsOf(context, this.role, this.#plansHeadroom),
       timelineOf: (agentId, added) => {
         const agent = context.state.agents.get(agentId);
         return agent?.total && this.#timelineOf(agent, added);

@@ -174,7 +174,7 @@ export interface JobQueueHooks {
   /** Returns the tasks of all roles' runs on an agent. */
   usesOn(agentId: string, isOmitted?: RunFilter): readonly Use[];
   /** Returns the resource usage of the runs' tasks on all agents, for the roles that `includes` accepts. */
-  usesIn(includes: (role: string) => boolean): readonly Use[];
+  usesIn(includes: (role: string) => boolean, isOmitted?: RunFilter): readonly Use[];
 }
 
 /** Waiting work that one resource claim can serve: an app configuration, or a group of runs that differ only in age. */
