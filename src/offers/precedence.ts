@@ -2,13 +2,15 @@
  * Decides who gets an agent on which a claim has a hold. The first rule that applies names the winner. Each rule has a
  * script of the same name in test/golden/precedence.
  */
+
 import { assertPresent } from '../base/assert.js';
+import { CLAIM_OVERTAKE_MS } from '../wire/claims.js';
 import type { FrameworkRoleClient, RoleNode } from './allocator/allocator-state.js';
 import { fitsAfter } from './claims/awaited-tasks.js';
 import { Claim, type Hold } from './claims/claim.js';
 import type { RunningUse } from './claims/types.js';
 import { EPSILON, type Tenant } from './sharing/tenant.js';
-import { LAUNCH_MS, OVERTAKE_MS } from './timing.js';
+import { LAUNCH_MS } from './timing.js';
 
 /** A place or a turn that contends for an agent. */
 export interface KeepBid {
@@ -77,7 +79,7 @@ export const CLAIM_RULES: readonly Rule<Claim>[] = [
     name: 'long-wait',
     winner: 'challenger',
     reason: 'A stream of later claims must not starve an older one.',
-    applies: (claim, { claim: holder }) => holder.arrivedAtMs - claim.arrivedAtMs >= OVERTAKE_MS,
+    applies: (claim, { claim: holder }) => holder.arrivedAtMs - claim.arrivedAtMs >= CLAIM_OVERTAKE_MS,
   },
   ...eitherWay(
     'fair-order',

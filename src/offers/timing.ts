@@ -17,8 +17,6 @@ export const READY_RETRY = { firstMs: 1000, maxMs: 30_000 };
  * and `maxMs` caps later attempts.
  */
 export const HOLD_TIMEOUT = { firstMs: 600_000, maxMs: 86_400_000 };
-/** How long later claims of roles with a lower share may overtake a claim. A stream of them would otherwise starve it. */
-export const OVERTAKE_MS = 600_000;
 /** A claim that is repeated unchanged this long after a launch asks for new pieces. An earlier repeat may be stale. */
 export const RECLAIM_AFTER_MS = 5000;
 /** A gang above its fair share is served once the other roles have left its resources unused for this long. */
@@ -50,8 +48,8 @@ export const LOSS_MS = { known: 3_600_000, unknown: 180_000 };
 /** The number of losses that a new leader presumes for each framework. */
 export const PRESUMED_LOSSES = 3;
 /**
- * A task that finishes is not lost if its age is `belowMs`, or if `count` of its framework's last `remembered` tasks
- * have finished within `withinMs`, after at least one part in `ratio` of its time.
+ * A task that finishes is lost, unless its age is `belowMs` or similar tasks finish too: one before it started, or `count`
+ * in all. Those are among the last `remembered`, finished within `withinMs`, and ran at least one `ratio`th as long.
  */
 export const USUAL_FINISH = { belowMs: 5000, count: 8, remembered: 32, withinMs: 86_400_000, ratio: 4 };
 
@@ -66,7 +64,7 @@ export const ANSWER_MS = { min: 3000, held: 7000, max: 65_000 };
 export const DRAIN_FACTOR = 1.25;
 /** The pause after an unused turn. Above the fair share, it is at least as long as that turn. */
 export const REST_MS = 30_000;
-/** How many turns lost tasks may have at once: `min` in any cluster, or this part of the agents. */
+/** The most simultaneous turns for lost tasks, as a part of the agents. Their first turns may be `min` in any cluster. */
 export const TURNS_FOR_LOSSES = { min: 3, partOfAgents: 0.1 };
 /** Batch work that waits only briefly is not delayed for an extra task. Evidence of demand expires after this time. */
 export const EXTRA_AFTER_MS = 60_000;

@@ -47,12 +47,11 @@ export class Losses {
     }
   }
 
-  /** Records a task that has finished. Returns false if it ran long and few like it have, as with a service that exits with status 0. */
+  /** Records a task that has finished. Returns false if that is unusual, as for a service that exits with status 0. */
   noteFinish(ranMs: number, nowMs: number): boolean {
     const { belowMs, count, ratio, remembered, withinMs } = USUAL_FINISH;
-    let similar = 0;
-    for (const other of this.#finished) if (nowMs - other.atMs < withinMs && other.ranMs * ratio >= ranMs) similar++;
+    const similar = this.#finished.filter((other) => nowMs - other.atMs < withinMs && other.ranMs * ratio >= ranMs);
     if (this.#finished.push({ atMs: nowMs, ranMs }) > remembered) this.#finished.shift();
-    return ranMs < belowMs || similar >= count;
+    return ranMs < belowMs || similar.length >= count || similar.some(({ atMs }) => atMs <= nowMs - ranMs);
   }
 }

@@ -152,7 +152,7 @@ export class Sharing implements AllocatorSharing {
     if (client === undefined) return;
     if (hasPlace) this.#turns.onLoss(client, nowMs);
     else if (loss !== undefined) this.#lose(client, loss);
-    this.#turns.onEvidence(client, outcome === 'preempted' ? undefined : agent);
+    this.#turns.onTaskEnded(client, outcome === 'preempted' ? undefined : agent, nowMs);
   }
 
   /** Returns why a task that has ended counts as lost. A task that does not may give an extra task back. */
@@ -176,7 +176,7 @@ export class Sharing implements AllocatorSharing {
   // Events in the allocator.
 
   onRevived(client: FrameworkRoleClient): void {
-    this.#turns.onEvidence(client);
+    this.#turns.onRevived(client);
     this.keeps.onRevived(client);
   }
 

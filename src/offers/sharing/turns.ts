@@ -56,6 +56,7 @@ class Taker {
   /** The number of simultaneous turns that the framework may have. */
   width = 1;
   restsUntilMs = Number.NEGATIVE_INFINITY;
+  restsAfter: Reason = 'guess';
   /** The times of the last loss, of other evidence that no turn has followed yet, and of the last launch in a turn. */
   lostAtMs = Number.NEGATIVE_INFINITY;
   evidenceAtMs = Number.NEGATIVE_INFINITY;
@@ -74,8 +75,9 @@ export class Turns {
   readonly #takers = new WeakMap<FrameworkRoleClient, Taker>();
   /** The takers that had lost tasks at the last review. */
   #withLosses: readonly Taker[] = [];
-  /** The events since the last `respond`: turns with launches, takers' own tasks that have ended, and any that finished. */
+  /** The events since the last `respond`: launches in turns, REVIVE calls, ends of takers' tasks, and any task that finished. */
   readonly #used = new Set<Turn>();
+  readonly #revived = new Set<Taker>();
   readonly #endedOn = new Map<AgentState, Taker>();
   readonly #finishedOn = new Set<AgentState>();
   readonly #startingGangs = new Map<Claim, boolean>();
@@ -91,20 +93,18 @@ export class Turns {
 
   // Events.
 
-  /** Records a REVIVE, or the end of one of the client's tasks on `agent`. Either ends its rest. */
-  onEvidence(client: FrameworkRoleClient, agent?: AgentState): void {
+  /** Records a REVIVE. It ends the rest after a guess, but repeating it does not renew a turn that it has caused. */
+  onRevived(client: FrameworkRoleClient): void {
+    if (!client.isBuiltInScheduler) this.#revived.add(this.#takerOf(client));
+  }
+
+  /** Records the end of one of the client's tasks, which ends its rest. `agent` is where it may launch the next. */
+  onTaskEnded(client: FrameworkRoleClient, agent: AgentState | undefined, nowMs: number): void {
     if (client.isBuiltInScheduler) return;
     const taker = this.#takerOf(client);
-    // A REVIVE has no time of its own, so `respond` supplies it.
-    taker.evidenceAtMs = Number.POSITIVE_INFINITY;
+    taker.evidenceAtMs = nowMs;
     taker.restsUntilMs = Number.NEGATIVE_INFINITY;
-    if (!this.keeps.isEnforced) return;
-    // A framework that revives is ready to replace its tasks, for which it may have been waiting.
-    const { placed, unplaced } = taker.tenant.losses;
-    const lost =
-      agent === undefined ? [placed, unplaced].flatMap((some) => some.values().take(taker.width).toArray()) : [];
-    for (const one of [agent, ...lost.map(({ agentId }) => this.context.ledger.agentOfId.get(agentId))])
-      if (one !== undefined) this.#endedOn.set(one, taker);
+    if (agent !== undefined && this.keeps.isEnforced) this.#endedOn.set(agent, taker);
   }
 
   /** Records that the client has lost a task, or the place of one. Each such task may have a turn of its own. */
@@ -157,9 +157,10 @@ export class Turns {
   /** Acts on the events since the last call, before a claim or a run can take the resources that they have freed. */
   respond(nowMs: number): void {
     this.#nowMs = nowMs;
-    if (this.#used.size + this.#endedOn.size + this.#finishedOn.size === 0) return;
+    if (this.#used.size + this.#revived.size + this.#endedOn.size + this.#finishedOn.size === 0) return;
     this.#startingGangs.clear();
     for (const turn of this.#used) this.#afterLaunch(turn);
+    for (const taker of this.#revived) this.#afterRevive(taker);
     for (const [agent, taker] of this.#endedOn) {
       const turn = this.#turns.get(agent);
       const current = this.#tryStart(taker, agent) ?? (turn?.taker === taker ? turn : undefined);
@@ -169,7 +170,7 @@ export class Turns {
       current.lastsUntilMs = nowMs + KEEP_MS.killed;
     }
     for (const agent of this.#finishedOn) this.#followFinish(agent);
-    for (const events of [this.#used, this.#endedOn, this.#finishedOn]) events.clear();
+    for (const events of [this.#used, this.#revived, this.#endedOn, this.#finishedOn]) events.clear();
   }
 
   /** Ends the turns that are over, and starts those that are due. Returns whether any framework can get turns. */
@@ -208,6 +209,18 @@ export class Turns {
     for (const other of taker.turns) if (this.#isObsolete(other)) this.#end(other);
   }
 
+  /** A framework that revives may have been waiting to replace its lost tasks, so their agents come first. */
+  #afterRevive(taker: Taker): void {
+    taker.evidenceAtMs = this.#nowMs;
+    if (taker.restsAfter === 'guess') taker.restsUntilMs = Number.NEGATIVE_INFINITY;
+    const { placed, unplaced } = taker.tenant.losses;
+    for (const losses of this.keeps.isEnforced ? [placed, unplaced] : [])
+      for (const { agentId } of losses.values().take(taker.width)) {
+        const agent = this.context.ledger.agentOfId.get(agentId);
+        if (agent !== undefined && this.#turns.get(agent)?.reason !== 'loss') this.#endedOn.set(agent, taker);
+      }
+  }
+
   /** Gives a lost task the agent on which a task has just finished, if need be in place of one where none has. */
   #followFinish(agent: AgentState): void {
     for (const taker of this.#withLosses) {
@@ -239,6 +252,7 @@ export class Turns {
     this.#end(turn);
     // A framework that has launched elsewhere meanwhile has demand, so only this agent did not suit it.
     if (taker.launchedAtMs > turn.sinceMs || taker.lostAtMs > turn.sinceMs) return;
+    taker.restsAfter = turn.reason;
     taker.restsUntilMs = nowMs + Math.max(REST_MS, turn.isAboveShare ? nowMs - turn.sinceMs : 0);
     taker.width = turn.tenant.losses.hasOutage ? Math.min(2 * taker.width, this.#maxWidth) : 1;
   }
@@ -309,7 +323,6 @@ export class Turns {
   }
 
   #hasEvidence(taker: Taker): boolean {
-    taker.evidenceAtMs = Math.min(taker.evidenceAtMs, this.#nowMs);
     return this.#nowMs - taker.evidenceAtMs < EXTRA_AFTER_MS;
   }
 
@@ -333,13 +346,13 @@ export class Turns {
     const bid: KeepBid = { client, tenant, kind, isAboveShare, request };
     const { name, winner } = decide(bid, hold);
     if (name === 'about-to-start') taker.refusedSinceMs ??= nowMs;
-    if (name === 'refused-too-long') taker.refusedSinceMs = undefined;
     return winner === 'challenger';
   }
 
   #start(turn: Turn, wanted: Resources): void {
     const { agent, taker } = turn;
     turn.wanted = wanted;
+    taker.refusedSinceMs = undefined;
     if (turn.reason !== 'guess') taker.evidenceAtMs = Number.NEGATIVE_INFINITY;
     this.#begin(turn);
     taker.turns.add(turn);

@@ -70,6 +70,7 @@ export class SharedLab extends Lab {
     const update_quota = { force: true, quota_configs: [{ role: this.scenario.role, guarantees }] };
     const outcome = this.harness.operatorCall({ type: 'UPDATE_QUOTA', update_quota });
     if (outcome?.status !== 200) throw new Error(`UPDATE_QUOTA failed: ${JSON.stringify(outcome)}`);
+    this.world.post({ kind: 'quotas', quotas: update_quota.quota_configs });
   }
 
   /** Restarts an empty agent with all its resources statically reserved for the services' role. */

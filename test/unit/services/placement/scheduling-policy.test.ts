@@ -1,7 +1,7 @@
 /** The relations between the scheduler's timers and thresholds, and to those of the master. */
 import { expect, it } from 'vitest';
 import { MASTER_FLAGS } from '../../../../src/daemon/config/master-flags.js';
-import { HOLD_TIMEOUT } from '../../../../src/offers/claims/claim.js';
+import { HOLD_TIMEOUT } from '../../../../src/offers/timing.js';
 import * as policy from '../../../../src/services/placement/scheduling-policy.js';
 import { CLAIM_OVERTAKE_MS } from '../../../../src/wire/claims.js';
 import { OFFER_REQUEST_LIMITS } from '../../../../src/wire/offer-requests.js';
