@@ -19,6 +19,8 @@ export interface KeepBid {
   /** A `replacement` is a turn for a lost task. */
   readonly kind: 'place' | 'replacement' | 'turn';
   readonly isAboveShare: boolean;
+  /** Whether the lost task of a replacement may have been a batch task that has simply finished. */
+  readonly isDoubtful: boolean;
   /** Defined for a turn that has not begun. */
   readonly request?: TurnRequest;
 }
@@ -117,8 +119,9 @@ export const KEEP_RULES: readonly Rule<KeepBid>[] = [
   {
     name: 'replacement',
     winner: 'challenger',
-    reason: 'A framework may replace what it has lost.',
-    applies: ({ kind }) => kind !== 'turn',
+    reason:
+      'A framework may replace what it has lost. If the loss is doubtful, only separate batch tasks wait for that.',
+    applies: ({ isDoubtful, kind }, { claim }) => kind !== 'turn' && (!isDoubtful || isStream(claim)),
   },
   {
     name: 'guarantee-before-turn',

@@ -10,6 +10,8 @@ export interface Loss {
   /** The untagged resources that the task had, with those of its executor. */
   readonly resources: Resources;
   readonly atMs: number;
+  /** True for a presumed loss, and for a task that has finished while it was too young to be told from a batch task. */
+  readonly isDoubtful: boolean;
 }
 
 export class Losses {
@@ -23,10 +25,13 @@ export class Losses {
     return this.placed.size + this.unplaced.size;
   }
 
+  get isDoubtful(): boolean {
+    return this.placed.size === 0 && this.unplaced.values().every(({ isDoubtful }) => isDoubtful);
+  }
+
   /** Whether a task without a place is missing although its framework did not end it. */
   get hasOutage(): boolean {
-    for (const { cause } of this.unplaced) if (cause === 'failed' || cause === 'removed') return true;
-    return false;
+    return this.unplaced.values().some(({ cause }) => cause === 'failed' || cause === 'removed');
   }
 
   /**

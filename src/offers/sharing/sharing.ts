@@ -4,7 +4,7 @@ import { isBuiltInFrameworkId } from '../../wire/app-reservations.js';
 import type { AgentState, FrameworkRoleClient } from '../allocator/allocator-state.js';
 import { addScalars } from '../allocator/quantities.js';
 import { Resources } from '../resources/resources.js';
-import { KEEP_MS, PRESUMED_LOSSES, REVIEW_MS } from '../timing.js';
+import { HOLD_TIMEOUT, KEEP_MS, PRESUMED_LOSSES, REVIEW_MS } from '../timing.js';
 import { BatchAgents } from './batch-agents.js';
 import { type Keep, type KeepContext, Keeps } from './keeps.js';
 import type { Loss } from './losses.js';
@@ -60,7 +60,7 @@ export class Sharing implements AllocatorSharing {
       tenant.losses.forgetOld(nowMs);
       const { placed, unplaced } = tenant.losses;
       const lost = [...unplaced, ...placed].flatMap((loss) => {
-        const { atMs, cause, ...task } = loss;
+        const { atMs, cause, isDoubtful: _, ...task } = loss;
         return cause === 'unknown' ? [] : { ...task, cause, ageMs: nowMs - atMs, hasPlace: placed.has(loss) };
       });
       const kept = keeps
@@ -87,7 +87,7 @@ export class Sharing implements AllocatorSharing {
     this.#nowMs = nowMs;
     const presumed = { name: '', agentId: '', cause: 'unknown', resources: Resources.empty, atMs: nowMs } as const;
     for (const client of isBuiltInFrameworkId(frameworkId) ? [] : this.#clientsOf(frameworkId))
-      for (let count = 0; count < PRESUMED_LOSSES; count++) this.#lose(client, { ...presumed });
+      for (let count = 0; count < PRESUMED_LOSSES; count++) this.#lose(client, { ...presumed, isDoubtful: true });
   }
 
   setHasRuns(frameworkId: string, role: string, hasRuns: boolean): void {
@@ -145,7 +145,9 @@ export class Sharing implements AllocatorSharing {
     }
     const cause = this.#findLossCause(task, tenant, outcome, ranMs);
     const client = framework.roles.has(role) ? ledger.findClient(frameworkId, role) : undefined;
-    const loss = client && cause && { name, agentId, cause, resources: resources.unallocated(), atMs: nowMs };
+    const isDoubtful = cause === 'finished' && ranMs < HOLD_TIMEOUT.firstMs;
+    const loss = client &&
+      cause && { name, agentId, cause, isDoubtful, resources: resources.unallocated(), atMs: nowMs };
     const hasPlace = agent !== undefined && loss !== undefined && (outcome === 'failed' || outcome === 'killed');
     if (agent !== undefined)
       this.#places.onTaskEnded(agent, tenant, task, hasPlace ? { loss, untilMs: nowMs + KEEP_MS[outcome] } : undefined);

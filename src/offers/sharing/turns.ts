@@ -23,6 +23,7 @@ const PORTS = 8;
 type Reason = 'loss' | 'evidence' | 'guess';
 
 class Turn extends Keep {
+  override readonly isDoubtful = this.tenant.losses.isDoubtful;
   sinceMs = 0;
   /** When the tasks that the turn waits for should have finished. */
   drainedAtMs = 0;
@@ -44,8 +45,10 @@ class Turn extends Keep {
 
   /** An agent has one turn. A replacement goes before any other, and evidence before the same framework's guess. */
   supersedes(other: Turn): boolean {
-    if (this.kind === 'replacement' && other.kind === 'turn') return true;
-    return this.taker === other.taker && other.reason === 'guess' && this.reason !== 'guess';
+    if (this.kind === 'replacement' && other.kind === 'turn' && !this.isDoubtful) return true;
+    return (
+      this.taker === other.taker && other.reason !== 'loss' && this.reason !== 'guess' && this.reason !== other.reason
+    );
   }
 }
 
@@ -338,12 +341,12 @@ export class Turns {
   }
 
   /** Asks whether a new turn may take its agent, and records for how long claims have refused that. */
-  #mayTake({ agent, client, isAboveShare, kind, taker, tenant }: Turn): boolean {
+  #mayTake({ agent, client, isAboveShare, isDoubtful, kind, taker, tenant }: Turn): boolean {
     const hold = this.context.claims.holds.get(agent);
     if (hold === undefined) return true;
     const nowMs = this.#nowMs;
     const request = { nowMs, refusedMs: nowMs - (taker.refusedSinceMs ?? nowMs), startingGangs: this.#startingGangs };
-    const bid: KeepBid = { client, tenant, kind, isAboveShare, request };
+    const bid: KeepBid = { client, tenant, kind, isAboveShare, isDoubtful, request };
     const { name, winner } = decide(bid, hold);
     if (name === 'about-to-start') taker.refusedSinceMs ??= nowMs;
     return winner === 'challenger';

@@ -74,8 +74,8 @@ export function demandScenarioOf(seed: number): DemandScenario {
     isMarked: chance(0.1),
     requestsOffers: requestsOffers(seed),
     spareGuaranteedCpus: hasGuarantee ? pick(random, [0, 1, 1.5]) : undefined,
-    // Only its age distinguishes a service that exits with 0 from a batch task.
-    serviceAge: actions.some((step) => step.do === 'exit' && step.count > 1) ? 600 : undefined,
+    // Only its age distinguishes a service that exits with 0 from a batch task, whose end a gang has waited for.
+    serviceAge: actions.some((step) => step.do === 'exit' && (step.count > 1 || batch === 'gang')) ? 600 : undefined,
     array: batch === 'gang' ? undefined : { ...array, hasLimit: chance(0.5) },
     blockedGang: batch === 'gang' ? { role: batchRole, by: 'services' } : undefined,
     steps: [
