@@ -19,7 +19,7 @@ export interface KeepBid {
   /** A `replacement` is a turn for a lost task. */
   readonly kind: 'place' | 'replacement' | 'turn';
   readonly isAboveShare: boolean;
-  /** Whether the lost task of a replacement may have been a batch task that has simply finished. */
+  /** Whether the framework may not want its lost tasks back. See `Loss.isDoubtful`. */
   readonly isDoubtful: boolean;
   /** Defined for a turn that has not begun. */
   readonly request?: TurnRequest;

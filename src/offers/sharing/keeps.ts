@@ -25,7 +25,7 @@ export class Keep extends SetAside implements KeepBid {
   /** Whether it has ever had all of `wanted`, or all that quota allows. A decline does not reset this. */
   wasFilled = false;
   readonly isAboveShare: boolean = false;
-  readonly isDoubtful: boolean = false;
+  isDoubtful = false;
 
   constructor(
     agent: AgentState,

@@ -10,7 +10,10 @@ export interface Loss {
   /** The untagged resources that the task had, with those of its executor. */
   readonly resources: Resources;
   readonly atMs: number;
-  /** True for a presumed loss, and for a task that has finished while it was too young to be told from a batch task. */
+  /**
+   * Whether the framework may well not want it back once it has no place: it was killed, as in a scale-down, it finished
+   * while it was too young to be told from a batch task, or it is only presumed.
+   */
   readonly isDoubtful: boolean;
 }
 

@@ -145,7 +145,7 @@ export class Sharing implements AllocatorSharing {
     }
     const cause = this.#findLossCause(task, tenant, outcome, ranMs);
     const client = framework.roles.has(role) ? ledger.findClient(frameworkId, role) : undefined;
-    const isDoubtful = cause === 'finished' && ranMs < HOLD_TIMEOUT.firstMs;
+    const isDoubtful = cause === 'killed' || (cause === 'finished' && ranMs < HOLD_TIMEOUT.firstMs);
     const loss = client &&
       cause && { name, agentId, cause, isDoubtful, resources: resources.unallocated(), atMs: nowMs };
     const hasPlace = agent !== undefined && loss !== undefined && (outcome === 'failed' || outcome === 'killed');

@@ -23,7 +23,7 @@ const PORTS = 8;
 type Reason = 'loss' | 'evidence' | 'guess';
 
 class Turn extends Keep {
-  override readonly isDoubtful = this.tenant.losses.isDoubtful;
+  override isDoubtful = this.tenant.losses.isDoubtful;
   sinceMs = 0;
   /** When the tasks that the turn waits for should have finished. */
   drainedAtMs = 0;
@@ -83,7 +83,8 @@ export class Turns {
   readonly #revived = new Set<Taker>();
   readonly #endedOn = new Map<AgentState, Taker>();
   readonly #finishedOn = new Set<AgentState>();
-  readonly #startingGangs = new Map<Claim, boolean>();
+  /** Which gangs are about to start, by the standard of each taker. It is valid for one call of `respond` and `review`. */
+  readonly #startingGangs = new Map<Taker, Map<Claim, boolean>>();
   #waitingSinceMs: number | undefined;
   #nowMs = 0;
 
@@ -160,8 +161,8 @@ export class Turns {
   /** Acts on the events since the last call, before a claim or a run can take the resources that they have freed. */
   respond(nowMs: number): void {
     this.#nowMs = nowMs;
+    if (this.#startingGangs.size > 0) this.#startingGangs.clear();
     if (this.#used.size + this.#revived.size + this.#endedOn.size + this.#finishedOn.size === 0) return;
-    this.#startingGangs.clear();
     for (const turn of this.#used) this.#afterLaunch(turn);
     for (const taker of this.#revived) this.#afterRevive(taker);
     for (const [agent, taker] of this.#endedOn) {
@@ -178,7 +179,6 @@ export class Turns {
 
   /** Ends the turns that are over, and starts those that are due. Returns whether any framework can get turns. */
   review(): boolean {
-    this.#startingGangs.clear();
     for (const turn of this.#turns.values()) this.#advance(turn);
     this.#waitingSinceMs = this.keeps.isEnforced ? (this.#waitingSinceMs ?? this.#nowMs) : undefined;
     const fairShares = new FairShares();
@@ -239,6 +239,7 @@ export class Turns {
   #advance(turn: Turn): void {
     const { agent, client, taker } = turn;
     const nowMs = this.#nowMs;
+    turn.isDoubtful = turn.tenant.losses.isDoubtful;
     const isDisplaced = !mayKeepOn(agent, client) || !wins(turn, this.context.claims.holds.get(agent));
     if (isDisplaced || !this.keeps.isEnforced || !this.#takesTurns(client) || this.#isObsolete(turn)) {
       this.#end(turn);
@@ -345,7 +346,8 @@ export class Turns {
     const hold = this.context.claims.holds.get(agent);
     if (hold === undefined) return true;
     const nowMs = this.#nowMs;
-    const request = { nowMs, refusedMs: nowMs - (taker.refusedSinceMs ?? nowMs), startingGangs: this.#startingGangs };
+    const startingGangs = this.#startingGangs.getOrInsertComputed(taker, () => new Map());
+    const request = { nowMs, refusedMs: nowMs - (taker.refusedSinceMs ?? nowMs), startingGangs };
     const bid: KeepBid = { client, tenant, kind, isAboveShare, isDoubtful, request };
     const { name, winner } = decide(bid, hold);
     if (name === 'about-to-start') taker.refusedSinceMs ??= nowMs;
@@ -369,6 +371,7 @@ export class Turns {
   #begin(turn: Turn): void {
     const nowMs = this.#nowMs;
     turn.sinceMs = nowMs;
+    turn.isDoubtful = turn.tenant.losses.isDoubtful;
     turn.lastsUntilMs = nowMs + ANSWER_MS.held;
     turn.drainedAtMs = nowMs + this.batch.drainMsOf(turn.agent, nowMs);
     turn.completeAtMs = undefined;
