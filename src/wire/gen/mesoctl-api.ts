@@ -415,6 +415,8 @@ export interface Response {
   run_limits?: mesoctl_claims.RunLimits[] | undefined;
   /** GET_SSO, SET_SSO and DELETE_SSO */
   sso?: mesoctl_sso.SsoStatus | undefined;
+  /** LIST_CLAIMS: those that the caller may view */
+  kept?: mesoctl_claims.KeptResources[] | undefined;
   history?: mesoctl_history.History | undefined;
   /** LIST_RECEIVERS; the other calls return what they changed */
   notifications?: mesoctl_history.NotificationSettings | undefined;
@@ -455,6 +457,7 @@ export const Response: MessageType<Response> = messageType('mesoctl.api.v1.Respo
   { no: 27, name: "teams", label: 'repeated', kind: 'message', message: mesoctl_teams.Team },
   { no: 28, name: "run_limits", label: 'repeated', kind: 'message', message: mesoctl_claims.RunLimits },
   { no: 29, name: "sso", label: 'optional', kind: 'message', message: mesoctl_sso.SsoStatus },
+  { no: 60, name: "kept", label: 'repeated', kind: 'message', message: mesoctl_claims.KeptResources },
   { no: 70, name: "history", label: 'optional', kind: 'message', message: mesoctl_history.History },
   { no: 71, name: "notifications", label: 'optional', kind: 'message', message: mesoctl_history.NotificationSettings },
   { no: 80, name: "usage", label: 'optional', kind: 'message', message: mesoctl_usage.Usage },
@@ -704,6 +707,8 @@ export interface Response_Why {
   available?: number | undefined;
   /** individual results, closest to an offer first, at most `max_findings` */
   findings?: Response_Finding[] | undefined;
+  /** each role of the queried framework; for a role, up to 5 frameworks with lost tasks */
+  sharing?: Response_Sharing[] | undefined;
 }
 export const Response_Why: MessageType<Response_Why> = messageType('mesoctl.api.v1.Response.Why', () => [
   { no: 1, name: "summary", label: 'required', kind: 'scalar', scalar: 'string' },
@@ -713,6 +718,69 @@ export const Response_Why: MessageType<Response_Why> = messageType('mesoctl.api.
   { no: 5, name: "agents", label: 'optional', kind: 'scalar', scalar: 'uint32' },
   { no: 6, name: "available", label: 'optional', kind: 'scalar', scalar: 'uint32' },
   { no: 7, name: "findings", label: 'repeated', kind: 'message', message: Response_Finding },
+  { no: 8, name: "sharing", label: 'repeated', kind: 'message', message: Response_Sharing },
+]);
+
+/** How a framework shares the cluster with batch work in one role. Shares are dominant shares, from 0 to 1. */
+export interface Response_Sharing {
+  framework_id: mesos.FrameworkID;
+  role: string;
+  /** nothing is kept or collected unless this is true */
+  batch_waiting: boolean;
+  /** its tasks and executors, without offers */
+  used_share: number;
+  fair_share: number;
+  /** tasks that it has lost and not replaced */
+  lost_count: number;
+  /** up to 20 of them, oldest first */
+  lost?: Response_LostTask[] | undefined;
+  /** up to 20, most CPUs first */
+  kept?: Response_Kept[] | undefined;
+  /** the earliest start; unset during a turn, and if it gets no turns */
+  next_turn_at?: number | undefined;
+}
+export const Response_Sharing: MessageType<Response_Sharing> = messageType('mesoctl.api.v1.Response.Sharing', () => [
+  { no: 1, name: "framework_id", label: 'required', kind: 'message', message: mesos.FrameworkID },
+  { no: 2, name: "role", label: 'required', kind: 'scalar', scalar: 'string' },
+  { no: 3, name: "batch_waiting", label: 'required', kind: 'scalar', scalar: 'bool' },
+  { no: 4, name: "used_share", label: 'required', kind: 'scalar', scalar: 'double' },
+  { no: 5, name: "fair_share", label: 'required', kind: 'scalar', scalar: 'double' },
+  { no: 6, name: "lost_count", label: 'required', kind: 'scalar', scalar: 'uint32' },
+  { no: 7, name: "lost", label: 'repeated', kind: 'message', message: Response_LostTask },
+  { no: 8, name: "kept", label: 'repeated', kind: 'message', message: Response_Kept },
+  { no: 9, name: "next_turn_at", label: 'optional', kind: 'scalar', scalar: 'double' },
+]);
+
+export interface Response_LostTask {
+  name: string;
+  /** failed, killed, finished, or removed (drained, or lost with its agent) */
+  cause: string;
+  since: number;
+  /** including its executor */
+  resources?: mesos.Resource[] | undefined;
+}
+export const Response_LostTask: MessageType<Response_LostTask> = messageType('mesoctl.api.v1.Response.LostTask', () => [
+  { no: 1, name: "name", label: 'required', kind: 'scalar', scalar: 'string' },
+  { no: 2, name: "cause", label: 'required', kind: 'scalar', scalar: 'string' },
+  { no: 3, name: "since", label: 'required', kind: 'scalar', scalar: 'double' },
+  { no: 4, name: "resources", label: 'repeated', kind: 'message', message: mesos.Resource },
+]);
+
+export interface Response_Kept {
+  agent_id: mesos.AgentID;
+  hostname?: string | undefined;
+  /** place (of a lost task), replacement (a turn for a lost task) or turn */
+  kind: string;
+  /** what is kept so far, including what is on offer */
+  resources?: mesos.Resource[] | undefined;
+  offered: boolean;
+}
+export const Response_Kept: MessageType<Response_Kept> = messageType('mesoctl.api.v1.Response.Kept', () => [
+  { no: 1, name: "agent_id", label: 'required', kind: 'message', message: mesos.AgentID },
+  { no: 2, name: "hostname", label: 'optional', kind: 'scalar', scalar: 'string' },
+  { no: 3, name: "kind", label: 'required', kind: 'scalar', scalar: 'string' },
+  { no: 4, name: "resources", label: 'repeated', kind: 'message', message: mesos.Resource },
+  { no: 5, name: "offered", label: 'required', kind: 'scalar', scalar: 'bool' },
 ]);
 
 /** A reason that blocks offers. `code` determines which fields are set; see docs/reference/extension-api.md. */

@@ -154,6 +154,26 @@ export const ChosenAgent: MessageType<ChosenAgent> = messageType('mesoctl.claims
   { no: 8, name: "kept", label: 'optional', kind: 'scalar', scalar: 'bool' },
 ]);
 
+/** The resources that are kept for the replacements of one framework's lost tasks in one role, while batch work waits. */
+export interface KeptResources {
+  framework_id: mesos.FrameworkID;
+  framework_name?: string | undefined;
+  role: string;
+  /** scalars only, including what is on offer to the framework */
+  resources?: mesos.Resource[] | undefined;
+  agents: number;
+  /** up to 3 of those agents */
+  hostnames?: string[] | undefined;
+}
+export const KeptResources: MessageType<KeptResources> = messageType('mesoctl.claims.v1.KeptResources', () => [
+  { no: 1, name: "framework_id", label: 'required', kind: 'message', message: mesos.FrameworkID },
+  { no: 2, name: "framework_name", label: 'optional', kind: 'scalar', scalar: 'string' },
+  { no: 3, name: "role", label: 'required', kind: 'scalar', scalar: 'string' },
+  { no: 4, name: "resources", label: 'repeated', kind: 'message', message: mesos.Resource },
+  { no: 5, name: "agents", label: 'required', kind: 'scalar', scalar: 'uint32' },
+  { no: 6, name: "hostnames", label: 'repeated', kind: 'scalar', scalar: 'string' },
+]);
+
 export interface AwaitedTask {
   framework_id: mesos.FrameworkID;
   task_id: mesos.TaskID;
