@@ -89,7 +89,9 @@ function addAmountReasons(
 ): void {
   const { agent, client } = pair;
   const visible = visibleFreeResources(context, pair);
-  const held = isClaimed(context, pair, request) ? 'CLAIMED' : availabilityReason(context, pair, visible, request);
+  const held = isClaimed(context, pair, request)
+    ? 'CLAIMED'
+    : (availabilityReason(context, pair, visible, request) ?? (isKeptOnOffer(context, pair) ? 'OFFERED' : undefined));
   const isByOthers = held === 'OFFERED' || held === 'IN_USE';
   // Report the quota limit first if it would still block the request after the resources are released.
   if (isByOthers && isBeyondLimits(context, pair, request, held)) codes.push('QUOTA_LIMIT');
@@ -135,6 +137,23 @@ export function visibleFreeResources(
 ): Resources {
   const free = resourcesVisibleToClient(agent, client, agent.traits(minimum), undefined);
   return keeps.get(agent)?.reduce((sum, keep) => (keep.client === client ? sum.add(keep.held) : sum), free) ?? free;
+}
+
+/** Whether all that is kept for the client on the agent is on offer. It gets no second offer there, whatever is free. */
+export function isKeptOnOffer({ keeps }: ExplainQueryContext, { agent, client }: AgentClientPair): boolean {
+  if (client.requests !== undefined || agent.keptFor?.includes(client) !== true) return false;
+  return keeps.get(agent)?.some((keep) => keep.client === client && !keep.held.isEmpty) !== true;
+}
+
+/** Returns the resources that the queried framework's offers on the agent contain. */
+export function ownOfferedResources(
+  { masterState, query }: ExplainQueryContext,
+  { agent }: AgentClientPair,
+): Resources {
+  const offers = query.frameworkId === undefined ? [] : [...masterState.offersOn(agent.id)];
+  return Resources.sum(
+    offers.flatMap(({ frameworkId, resources }) => (frameworkId === query.frameworkId ? resources : [])),
+  );
 }
 
 function availabilityReason(

@@ -3,12 +3,23 @@
  */
 import { assertPresent } from '../../base/assert.js';
 import type { RoleNode } from '../allocator/allocator-state.js';
-import { isAllocatableToClient, isResourceVisible, missingCapabilityForKind } from '../allocator/eligibility.js';
+import {
+  canRunTask,
+  isAllocatableToClient,
+  isResourceVisible,
+  missingCapabilityForKind,
+} from '../allocator/eligibility.js';
 import { shrinkQuotaResources } from '../allocator/shrink.js';
 import { fromMilli } from '../resources/resource-value.js';
 import { Resources } from '../resources/resources.js';
 import { isStrictSubroleOf } from '../resources/roles.js';
-import { applyOfferFraction, missingCapability, offerableResources, visibleFreeResources } from './blocking-reasons.js';
+import {
+  applyOfferFraction,
+  isKeptOnOffer,
+  missingCapability,
+  offerableResources,
+  visibleFreeResources,
+} from './blocking-reasons.js';
 import { describeFailedConstraint } from './constraint-text.js';
 import { type AgentClientPair, type ExplainQueryContext, resourceRequestForClient } from './context.js';
 import { findResourceShortfalls, isForRevocable, isRequestMet } from './resource-request.js';
@@ -48,8 +59,17 @@ export function buildReasonDetail(
       return fractionDetail(context, pair);
     case 'IN_USE':
       return withTurns(context, pair, withLoans(context, pair, heldDetail(context, code, pair)));
-    case 'OFFERED':
-      return heldDetail(context, code, pair);
+    case 'OFFERED': {
+      const detail = heldDetail(context, code, pair);
+      if (detail.isOwn !== true) return detail;
+      const isKept = isKeptOnOffer(context, pair) || undefined;
+      return withAbsentResource(context, pair, { ...detail, isKept }, detail.holders?.[0]?.resources);
+    }
+    case 'AVAILABLE': {
+      if (!context.query.wanted.isEmpty) return { code };
+      const offer = offerableResources(context, pair, visibleFreeResources(context, pair));
+      return withAbsentResource(context, pair, { code }, offer);
+    }
     case 'CLAIMED':
       return withTurns(context, pair, claimedDetail(context, pair));
     case 'QUOTA_LIMIT':
@@ -133,7 +153,15 @@ function heldDetail(context: ExplainQueryContext, code: 'IN_USE' | 'OFFERED', pa
   const names = new Set(shortages.map(({ name }) => name));
   const missing = (holder: ResourceHolder) =>
     holder.resources.filter(({ kind }) => names.size === 0 || names.has(kind.name) || agent.available.isEmpty);
-  const listed = holders.filter((holder) => !missing(holder).isEmpty).slice(0, MAX_HOLDERS);
+  const isOwnOffer = ({ frameworkId, role }: ResourceHolder) => isOwn && isQueried(context, pair, frameworkId, role);
+  const listed = holders
+    .filter((holder) => isOwnOffer(holder) || !missing(holder).isEmpty)
+    .sort(
+      (a, b) =>
+        Number(isOwnOffer(b)) - Number(isOwnOffer(a)) ||
+        (isOwnOffer(a) ? b.resources.scalar('cpus') - a.resources.scalar('cpus') : 0),
+    )
+    .slice(0, MAX_HOLDERS);
   return { code, shortages, holders: listed, sinceUnixMs, ...(isOwn ? { isOwn } : {}) };
 }
 
@@ -152,6 +180,16 @@ function withTurns(context: ExplainQueryContext, { client }: AgentClientPair, de
   return getsTurns ? { ...detail, getsTurns } : detail;
 }
 
+function withAbsentResource(
+  context: ExplainQueryContext,
+  pair: AgentClientPair,
+  detail: ReasonDetail,
+  offer = Resources.empty,
+): ReasonDetail {
+  if (canRunTask(offer)) return detail;
+  return withTurns(context, pair, { ...detail, absentResource: offer.scalarMilli('cpus') > 0 ? 'memory' : 'CPUs' });
+}
+
 function claimedDetail(context: ExplainQueryContext, pair: AgentClientPair): ReasonDetail {
   const hold = context.holds.get(pair.agent);
   const holderOf = ({ frameworkId, role }: AgentClientPair['client'], resources: Resources): ResourceHolder => ({
@@ -164,7 +202,7 @@ function claimedDetail(context: ExplainQueryContext, pair: AgentClientPair): Rea
     .filter(({ client, secured }) => client !== pair.client && !secured.isEmpty)
     .map(({ client, kind, secured }) => ({
       ...holderOf(client, secured),
-      keptFor: kind === 'place' ? ('replacement' as const) : ('turn' as const),
+      keptFor: kind === 'turn' ? kind : ('replacement' as const),
     }));
   const claimed = hold && { ...holderOf(hold.claim.client, hold.secured), claimName: hold.claim.request.name };
   const request = resourceRequestForClient(context, pair.client);

@@ -18,7 +18,7 @@ import { formatCountWithNoun } from '../../base/text/format.js';
 import { labelFramework } from '../../wire/framework-names.js';
 import type { FrameworkRoleClient } from '../allocator/allocator-state.js';
 import { compileConstraintGroups } from '../allocator/offer-constraints.js';
-import { visibleFreeResources } from './blocking-reasons.js';
+import { ownOfferedResources, visibleFreeResources } from './blocking-reasons.js';
 import type { ExplainContext, ExplainQueryContext } from './context.js';
 import {
   capitalizeSentence,
@@ -190,7 +190,10 @@ class Report {
       bestAvailable: best?.pair === undefined ? undefined : visibleFreeResources(this.#context, best.pair),
       behind: best?.codes.slice(1) ?? [],
     };
-    const messageContext = this.#messageContextOf(detail, group.length, best);
+    const isOwn = ({ pair }: AgentEvaluation) =>
+      pair !== undefined && !ownOfferedResources(this.#context, pair).isEmpty;
+    const ownOffers = detail.code === 'OFFERED' ? group.filter(isOwn).length : 0;
+    const messageContext = { ...this.#messageContextOf(detail, group.length, best), ownOffers };
     return {
       reason: { ...reason, message: formatReason(messageContext) },
       messageContext,
@@ -250,7 +253,10 @@ class Report {
   #summaryOf({ reason, messageContext }: Explained, others: readonly Explained[]): string {
     const { byFramework, evaluations } = this.#scan;
     const counted = others.filter((other) => other.reason.agents > 0 && !byFramework);
-    const rest = counted.map(({ reason: { code, agents } }) => `${agents} ${REASON_LABELS[code] ?? code}`);
+    const rest = counted.flatMap(({ messageContext: { ownOffers = 0, subjectName }, reason: { code, agents } }) => [
+      ...(ownOffers > 0 ? [`${ownOffers} offered to ${subjectName}`] : []),
+      ...(agents > ownOffers ? [`${agents - ownOffers} ${REASON_LABELS[code] ?? code}`] : []),
+    ]);
     const of =
       rest.length === 0
         ? ''

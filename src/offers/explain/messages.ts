@@ -33,6 +33,8 @@ export interface ReasonMessageContext {
   /** True if `subjectName` names a role rather than a framework. */
   readonly isRole?: boolean | undefined;
   readonly frameworkId: string | undefined;
+  /** OFFERED: the number of the agents on which the queried framework itself holds an offer. */
+  readonly ownOffers?: number | undefined;
 }
 
 const TURNS_ADVICE =
@@ -282,6 +284,7 @@ export function recommendedStepFor(
         ? step('Wait: frameworks are chosen at random by weight.', 'mesoctl role list')
         : step("Wait, or raise the role's weight to move it up in the fair-share order.", 'mesoctl role list');
     case 'AVAILABLE':
+      if (detail.absentResource !== undefined) return unusableOfferStep(context, 'The next offer');
       return query.frameworkId === undefined && !query.wanted.isEmpty
         ? step('No action needed: launch the task.')
         : step('No action needed: an offer follows within the allocation interval.');
@@ -365,10 +368,12 @@ function capabilitySentence(context: ReasonMessageContext, agents: string): stri
 }
 
 function offeredSentence(context: ReasonMessageContext, agents: string, is: string): string {
-  const { detail, best, isSingle } = context;
+  const { detail, best, isSingle, ownOffers = 0 } = context;
   const [holder] = detail.holders ?? [];
+  if (ownOffers > 0 && ownOffers < context.agents)
+    return `${agents} are already offered: ${ownOffers} to ${context.subjectName}, and ${context.agents - ownOffers} to others`;
   const since = `${offerText(holder)}${forText(holder?.sinceUnixMs, context)}${rescindText(holder, context)}`;
-  if (detail.isOwn === true)
+  if (detail.isOwn === true || (ownOffers > 0 && !isSingle))
     return `${agents} ${is} already offered to ${context.subjectName}${isSingle ? '' : `: ${best}`}${since}`;
   if (holder === undefined) return `${agents} ${is} offered to others${named(context)}`;
   const to = `${holderName(holder)} in role ${holder.role}`;
@@ -381,10 +386,14 @@ function offeredStep(context: ReasonMessageContext): { readonly text: string; re
   const { detail, best } = context;
   const [holder] = detail.holders ?? [];
   const command = sh`mesoctl offer list --filter host==${best}`;
+  if (detail.absentResource !== undefined) return unusableOfferStep(context, 'The offer that it holds');
   if (detail.isOwn === true) {
     const size = holder === undefined ? '' : ` It has ${formatResourceAmounts(holder.resources)}.`;
+    const more = detail.isKept
+      ? `It gets no second offer for ${best} while resources are kept for it there.`
+      : `If its tasks need more, check what uses the rest of ${best}.`;
     return step(
-      `${subjectOf(context)} can launch tasks on the offer it holds, or keep it for later.${size} If its tasks need more, check what uses the rest of ${best}.`,
+      `${subjectOf(context)} can launch tasks on the offer it holds, or keep it for later.${size} ${more}`,
       sh`mesoctl agent show ${best}`,
       command,
     );
@@ -400,6 +409,13 @@ function offeredStep(context: ReasonMessageContext): { readonly text: string; re
   return step(
     `Wait until ${name} accepts or declines; the masters' --offer-timeout or --rescind-held-offers-after can limit that wait.`,
     command,
+  );
+}
+
+function unusableOfferStep({ best, detail }: ReasonMessageContext, offer: string): ReturnType<typeof step> {
+  return step(
+    `${offer} on ${best} has no ${detail.absentResource}, so no task can start on it. Wait for tasks to finish, or add agents.${detail.getsTurns ? TURNS_ADVICE : ''}`,
+    sh`mesoctl task list --filter host==${best}`,
   );
 }
 

@@ -8,9 +8,10 @@
 import { getOrInsert } from '../../base/get-or-insert.js';
 import { DEFAULT_ROLE } from '../../wire/validation/roles.js';
 import { type AgentState, FrameworkRoleClient } from '../allocator/allocator-state.js';
+import { canRunTask } from '../allocator/eligibility.js';
 import { Resources } from '../resources/resources.js';
 import { isSameRoleOrSubrole } from '../resources/roles.js';
-import { findBlockingReasons, visibleFreeResources } from './blocking-reasons.js';
+import { findBlockingReasons, ownOfferedResources, visibleFreeResources } from './blocking-reasons.js';
 import { type AgentClientPair, type ExplainQueryContext, resourceRequestForClient } from './context.js';
 import { buildReasonDetail } from './detail.js';
 import { FairShareOrder } from './fair-share-order.js';
@@ -448,10 +449,10 @@ export class ExplainScan {
     if (codes[0] === 'FILTERED')
       return -(this.detailOf('FILTERED', evaluation).untilUnixMs ?? Number.POSITIVE_INFINITY);
     const request = resourceRequestForClient(this.#context, pair.client);
-    return requestFitRatio(
-      request,
-      codes[0] === 'TOO_SMALL' ? pair.agent.total : visibleFreeResources(this.#context, pair),
-    );
+    const free = codes[0] === 'TOO_SMALL' ? pair.agent.total : visibleFreeResources(this.#context, pair);
+    // The advice is about the best agent, so prefer an offer on which a task can start.
+    const offer = codes[0] === 'OFFERED' ? ownOfferedResources(this.#context, pair) : codes[0] === 'AVAILABLE' && free;
+    return requestFitRatio(request, free) + Number(offer !== false && canRunTask(offer));
   }
 
   detailOf(code: ExplainReasonCode, evaluation: AgentEvaluation): ReasonDetail {

@@ -157,6 +157,10 @@ export interface ReasonDetail {
   readonly getsTurns?: boolean | undefined;
   /** Whether the queried framework itself holds the offer. */
   readonly isOwn?: boolean | undefined;
+  /** AVAILABLE, or OFFERED with `isOwn`: the resource without which no task can start, if the offer has none of it. */
+  readonly absentResource?: 'CPUs' | 'memory' | undefined;
+  /** OFFERED with `isOwn`: the offer has what is kept for the framework, so it gets no other offer for the agent. */
+  readonly isKept?: boolean | undefined;
   /** DRF_ORDER: the sorter is weighted random, so there is no fixed order. */
   readonly isDrawn?: boolean | undefined;
   /** OFFER_LIMIT: the framework's outstanding offers across all roles. `sinceUnixMs` is the time of the oldest. */
