@@ -22,6 +22,8 @@ type Failure = Omit<TaskFailureGroup, 'at' | 'counts' | 'kind' | 'loop'>;
 interface Streak {
   readonly count: number;
   readonly at: number;
+  /** When the last counted task failed, in Unix milliseconds. Only a task that was launched since then follows it. */
+  readonly failedAtMs: number;
   readonly longestPause: number;
 }
 
@@ -70,7 +72,12 @@ export class TaskEvidence implements TaskEvidenceView {
     const { message, reason } = status;
     const role = task.resources.allocationRole;
     const isAgentLost = reason === 'REASON_AGENT_REMOVED';
-    this.#add({ agentId, frameworkId, isAgentLost, message, name, role, taskId, user }, registry ?? reason, unixMs);
+    this.#add(
+      { agentId, frameworkId, isAgentLost, message, name, role, taskId, user },
+      registry ?? reason,
+      unixMs,
+      launchedAtUnixMs,
+    );
   }
 
   /** Records a launch or an operation that the master refused as invalid or unauthorized. */
@@ -78,7 +85,7 @@ export class TaskEvidence implements TaskEvidenceView {
     this.#add({ ...refusal, isAgentLost: false, user: undefined }, `refused-${refusal.refused}`, unixMs);
   }
 
-  #add(failure: Failure, cause: string | undefined, unixMs: number): void {
+  #add(failure: Failure, cause: string | undefined, unixMs: number, launchedAtMs = unixMs): void {
     const { frameworkId, role, user } = failure;
     // The built-in scheduler reports its own symptoms.
     if (isBuiltInFrameworkId(frameworkId)) return;
@@ -90,19 +97,21 @@ export class TaskEvidence implements TaskEvidenceView {
     const counts = this.failures.get(key)?.counts ?? new Map<number, number>();
     const at = Math.floor(unixMs / 1000);
     trimOldest(counts.set(at, (counts.get(at) ?? 0) + 1), FAILURE_WINDOW_SECONDS);
-    const loop = this.#extendStreak(streakKeyOf(failure), at);
+    const loop = this.#extendStreak(streakKeyOf(failure), unixMs, launchedAtMs);
     this.failures.delete(key);
     trimOldest(this.failures.set(key, { ...failure, at, counts, kind, loop, message, name, taskId }), MAX_ENTRIES);
   }
 
-  #extendStreak(key: string, at: number): TaskFailureGroup['loop'] {
-    const last = this.#streaks.get(key);
-    const { count, longestPause } =
-      last === undefined || at - last.at > MAX_BACKOFF_SECONDS
-        ? { count: 1, longestPause: 0 }
-        : { count: last.count + 1, longestPause: Math.max(last.longestPause, at - last.at) };
+  #extendStreak(key: string, unixMs: number, launchedAtMs: number): TaskFailureGroup['loop'] {
+    const at = Math.floor(unixMs / 1000);
+    const known = this.#streaks.get(key);
+    const last = known !== undefined && at - known.at <= MAX_BACKOFF_SECONDS ? known : undefined;
+    const isParallel = last !== undefined && launchedAtMs < last.failedAtMs;
+    const count = (last?.count ?? 0) + (isParallel ? 0 : 1);
+    const failedAtMs = isParallel ? last.failedAtMs : unixMs;
+    const longestPause = last === undefined ? 0 : Math.max(last.longestPause, at - last.at);
     this.#streaks.delete(key);
-    trimOldest(this.#streaks.set(key, { at, count, longestPause }), MAX_ENTRIES);
+    trimOldest(this.#streaks.set(key, { at, count, failedAtMs, longestPause }), MAX_ENTRIES);
     if (count < CRITICAL_FAILURES) return undefined;
     // A scheduler may double its backoff, and the next task needs some time to fail.
     return { count, until: at + Math.min(Math.max(3 * longestPause, FAILURE_WINDOW_SECONDS), MAX_BACKOFF_SECONDS) };
