@@ -210,11 +210,12 @@ export interface Allocator {
   offerEnded(frameworkId: string, offer?: { readonly agentId: string; readonly resources: Resources }): boolean;
   /**
    * Whether another framework that has no offers would receive some of this offer's resources if they were free.
-   * Ignores quota headroom.
+   * Ignores quota headroom. `counts` restricts the frameworks and roles that are considered.
    */
   isAwaited(
     offer: { readonly frameworkId: string; readonly agentId: string; readonly resources: Resources },
     nowMs: number,
+    counts?: (frameworkId: string, role: string) => boolean,
   ): boolean;
 
   /** Stops offers for `roles`. An empty list means all of the framework's roles. */

@@ -18,6 +18,7 @@ export interface OfferDemandContext {
   readonly minimum: MinAllocatable;
   readonly maxOfferFraction: number | undefined;
   readonly nowMs: number;
+  readonly counts?: ((frameworkId: string, role: string) => boolean) | undefined;
 }
 
 interface HeldOffer {
@@ -32,7 +33,12 @@ export function couldOtherFrameworkUseOffer(context: OfferDemandContext, offer: 
   const { agent } = offer;
   if (!agent.active || !agent.whitelisted) return false;
   for (const client of context.ledger.waitingClients)
-    if (client.frameworkId !== offer.frameworkId && wouldTake(context, client, offer)) return true;
+    if (
+      client.frameworkId !== offer.frameworkId &&
+      wouldTake(context, client, offer) &&
+      context.counts?.(client.frameworkId, client.role.path) !== false
+    )
+      return true;
   return false;
 }
 

@@ -243,9 +243,9 @@ export class HierarchicalAllocator implements Allocator {
     return this.#ledger.countOffer(frameworkId, -1);
   }
 
-  isAwaited(offer: Parameters<Allocator['isAwaited']>[0], nowMs: number): boolean {
+  isAwaited(...[offer, nowMs, counts]: Parameters<Allocator['isAwaited']>): boolean {
     const { maxOfferFraction } = this.options;
-    const context = { ledger: this.#ledger, minimum: this.#minimum, maxOfferFraction, nowMs };
+    const context = { ledger: this.#ledger, minimum: this.#minimum, maxOfferFraction, nowMs, counts };
     return couldOtherFrameworkUseOffer(context, { ...offer, agent: this.#getAgent(offer.agentId) });
   }
 

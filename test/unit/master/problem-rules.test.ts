@@ -22,7 +22,7 @@ function viewOf(fields: object = {}, evidence: object = {}): MasterView {
   return {
     ...{ agents: mapOf(), recoveredAgents: mapOf(), unreachableAgents: mapOf(), lostAgents: mapOf() },
     ...{ deactivatedAgents: mapOf(), machines: mapOf(), offers: mapOf(), quotas: mapOf(), roles: () => [] },
-    ...{ isOfferAwaited: () => true, claimHolds: () => [] },
+    ...{ isOfferAwaited: () => true, claimHolds: () => [], sharingOf: () => [] },
     ...{ frameworks: mapOf(), completedFrameworks: mapOf(), electedAtUnixMs: START_MS },
     taskEvidence: { unready: [], kills: [], failures: mapOf(), registries: mapOf(), losses: mapOf(), ...evidence },
     ...fields,

@@ -76,6 +76,34 @@ export function whyExplanationToJson(subject: WhySubject, explanation: WhyExplan
     available,
     reasons: reasons.map(reasonRecord),
     findings: findings.map(findingRecord),
+    sharing: explanation.sharing?.length ? explanation.sharing.map(sharingRecord) : undefined,
+  };
+}
+
+function sharingRecord({
+  framework_id,
+  kept = [],
+  lost = [],
+  next_turn_at,
+  ...rest
+}: extension.Response_Sharing): object {
+  return {
+    framework_id: framework_id.value,
+    ...rest,
+    lost: lost.map(({ cause, name, resources, since }) => ({
+      name,
+      cause,
+      since: toJsonTimestamp(since),
+      resources: quantities(resources),
+    })),
+    kept: kept.map(({ agent_id, hostname, kind, offered, resources }) => ({
+      agent_id: agent_id.value,
+      hostname: hostname ?? null,
+      kind,
+      resources: quantities(resources),
+      offered,
+    })),
+    next_turn_at: toJsonTimestamp(next_turn_at),
   };
 }
 

@@ -11,6 +11,7 @@ import { OVERDUE_THRESHOLD_SECONDS } from '../../../wire/overdue.js';
 import { CRITICAL_FAILURES, FAILURE_WINDOW_SECONDS, isRecentFailure } from '../core/model/task-evidence.js';
 import type { TaskFailureGroup } from '../core/model/view.js';
 import { blocksOthers, listIdleClaims, listOverdueOffers } from './idle-resources.js';
+import { listUnreplacedTasks } from './lost-tasks.js';
 import { GRACE_SECONDS, type Observation, recoveryEndOf } from './observation.js';
 import { adviseOnTask, listTaskSymptoms } from './task-symptoms.js';
 
@@ -39,7 +40,13 @@ export function listFrameworkSymptoms(observation: Observation): Symptom[] {
       title: `framework ${name} ${text}`,
     };
   });
-  return [...named, ...listTaskSymptoms(observation), ...ofRoles(observation), ...listIdleClaims(observation)];
+  return [
+    ...named,
+    ...listTaskSymptoms(observation),
+    ...ofRoles(observation),
+    ...listIdleClaims(observation),
+    ...listUnreplacedTasks(observation),
+  ];
 }
 
 function* ofConnections({ now, onsets, view }: Observation): Generator<FrameworkSymptom> {

@@ -24,14 +24,17 @@ export function listOverdueOffers({ now, view }: Observation): OfferView[] {
 }
 
 /**
- * Whether one of the offers delays another framework. On an agent whose CPUs are all in use or held for claims, the
- * tasks and claims do that instead.
+ * Whether one of a framework's offers delays another framework. On an agent whose CPUs are all in use or held for claims, the
+ * tasks and claims do that instead. What is kept for the framework would reach no other one after a decline either.
  */
 export function blocksOthers(view: MasterView, offers: readonly OfferView[]): boolean {
   const holds = groupBy(view.claimHolds(), ({ agentId }) => agentId);
+  const [first] = offers;
+  const kept = first === undefined ? [] : view.sharingOf(first.frameworkId).flatMap((state) => state.kept);
+  const keptOn = new Set(kept.flatMap(({ agentId, isOffered }) => (isOffered ? agentId : [])));
   return offers.some((offer) => {
     const agent = view.agents.get(offer.agentId);
-    if (agent === undefined || !view.isOfferAwaited(offer)) return false;
+    if (agent === undefined || keptOn.has(agent.id) || !view.isOfferAwaited(offer)) return false;
     const claimed = Resources.sum(holds.get(offer.agentId)?.map(({ held }) => held) ?? []);
     return agent.allocated().quantityMilli('cpus') + claimed.quantityMilli('cpus') < agent.total.quantityMilli('cpus');
   });
@@ -46,7 +49,7 @@ export function listIdleClaims({ now, onsets, view }: Observation): Symptom[] {
     ({ active, id, roles, suppressedRoles }) =>
       active && !isBuiltInFrameworkId(id) && roles.some((role) => !suppressedRoles.has(role)),
   );
-  const idle = (takers.length === 0 ? [] : view.claimHolds()).flatMap((hold) => {
+  const current = (takers.length === 0 ? [] : view.claimHolds()).flatMap((hold) => {
     const { agentId, frameworkId, held, id = 0, role } = hold;
     const taker = takers.find((framework) => framework.id !== frameworkId);
     if (taker === undefined || held.scalar('cpus') + held.scalar('gpus') === 0) return [];
@@ -55,8 +58,11 @@ export function listIdleClaims({ now, onsets, view }: Observation): Symptom[] {
     let since = onsets.of(`${key}/${agentId}`, now);
     for (const task of view.agents.get(agentId)?.allocations.get(frameworkId)?.tasks.values() ?? [])
       if (task.resources.allocationRole === role) since = Math.max(since, (task.launchedAtUnixMs ?? 0) / 1000);
-    return now - since < IDLE_CLAIM_SECONDS ? [] : { ...hold, key, since };
+    return { ...hold, key, since };
   });
+  // One agent's time opens the symptom, which then reports all that the claim holds.
+  const overdue = new Set(current.flatMap(({ key, since }) => (now - since < IDLE_CLAIM_SECONDS ? [] : key)));
+  const idle = current.filter(({ key }) => overdue.has(key));
   return Array.from(
     groupBy(idle, ({ key }) => key),
     ([id, holds]): Symptom => {

@@ -7,6 +7,7 @@
 import type { AllocatorSnapshot, InverseOfferStatuses, RoleUsage } from '../../../../offers/allocator/allocator.js';
 import type { ClaimRequest } from '../../../../offers/claims/types.js';
 import type { Resources } from '../../../../offers/resources/resources.js';
+import type { SharingState } from '../../../../offers/sharing/types.js';
 import type { AgentFeatures } from '../../../../wire/agent-features.js';
 import type * as maintenance from '../../../../wire/gen/maintenance.js';
 import type { AbandonedWorkDir, FirewallBlock } from '../../../../wire/gen/mesoctl-link.js';
@@ -351,10 +352,12 @@ export interface MasterView {
   /** Returns the frameworks' responses to inverse offers, by agent. */
   inverseOfferStatuses(): InverseOfferStatuses;
   allocator(): AllocatorSnapshot;
-  /** Whether another framework waits for some of the offer's resources. O(frameworks without offers). */
+  /** Whether another framework's waiting work could start with the offer. O(frameworks without offers). */
   isOfferAwaited(offer: OfferView): boolean;
   /** Returns what claims hold. Empty in a view that is filtered by permissions. O(claimed agents). */
   claimHolds(): readonly ClaimHoldView[];
+  /** Returns how the framework shares the cluster with batch work, in each role. Empty in a filtered view. O(keeps). */
+  sharingOf(frameworkId: string, monotonicMs?: number): readonly SharingState[];
   /** Returns the resource usage of every role. O(roles). */
   roles(): readonly RoleUsage[];
   /** Returns the scalar resource totals of all agents, in natural units. */

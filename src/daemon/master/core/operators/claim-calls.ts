@@ -15,7 +15,7 @@ import { applyTaskPriorities, preemptForClaim } from '../claims/preemption.js';
 import { type ClaimRecord, claimKeyOf } from '../model/claim.js';
 import type { FrameworkRecord } from '../model/framework.js';
 import type { MasterEvent } from '../protocol.js';
-import { describeClaim } from '../read/claims.js';
+import { describeClaim, listKept } from '../read/claims.js';
 import type { Context } from '../step/context.js';
 import { validateFrameworkPrincipal } from '../validation/authorization.js';
 import { ViewAuthorizer } from '../validation/view-authorizer.js';
@@ -87,7 +87,14 @@ export function* listClaims(context: Context, { caller, requestId }: CallEvent):
   }
   const preemptible_roles = [...state.preemption.preemptibleRoles].filter((role) => viewer.seesQuota(role)).sort();
   const run_limits = context.runLimits.filter(({ role }) => viewer.seesQuota(role));
-  outbox.respondExtension(requestId, { type: 'LIST_CLAIMS', claims, preemptible_roles, run_limits });
+  const kept = listKept(context, viewer);
+  outbox.respondExtension(requestId, {
+    type: 'LIST_CLAIMS',
+    claims,
+    preemptible_roles,
+    run_limits,
+    ...(kept.length > 0 && { kept }),
+  });
 }
 
 function refuse({ outbox }: Context, { requestId }: CallEvent, error: Rejection): void {

@@ -2,6 +2,7 @@
 import { assertPresent } from '../../../../base/assert.js';
 import { findAwaited, type TimedUse } from '../../../../offers/claims/expected-release.js';
 import type { ClaimBlocker, ClaimedAgent } from '../../../../offers/claims/types.js';
+import { Resources } from '../../../../offers/resources/resources.js';
 import { CLAIM_LIMITS, KEPT_TEXT } from '../../../../wire/claims.js';
 import type * as wire from '../../../../wire/gen/mesoctl-claims.js';
 import type { AgentRecord } from '../model/agent.js';
@@ -12,6 +13,7 @@ import type { Context } from '../step/context.js';
 import type { ViewAuthorizer } from '../validation/view-authorizer.js';
 
 const MAX_AWAITED_TASKS = 3;
+const MAX_KEPT_HOSTS = 3;
 const NEVER = Number.POSITIVE_INFINITY;
 const PAUSED_MESSAGE = 'tasks without a time limit use the chosen agents, and nothing is held until they finish';
 
@@ -77,7 +79,9 @@ function* describeAgent(
   viewer: ViewAuthorizer,
 ): Generator<void, wire.ChosenAgent> {
   const { allocator, now, state } = context;
-  const uses = listUses(context, agent);
+  // Among tasks with no known end, the claimant's own come first, because another framework's may be services.
+  const isForeign = ({ frameworkId }: Use) => Number(frameworkId !== request.frameworkId);
+  const uses = listUses(context, agent).toSorted((a, b) => isForeign(a) - isForeign(b));
   const awaited = findAwaited(allocator.claims, request, chosen, uses);
   for (const _use of uses) yield;
   const visible = (awaited ?? []).flatMap(({ task }) =>
@@ -99,6 +103,36 @@ function* describeAgent(
         return { framework_id, task_id, name, preempted: state.preemption.terminating.has(task) || undefined };
       }),
   };
+}
+
+/** Whether the framework's waiting work could start on the agent's unused resources. Work without a claim has no known size. */
+export function mayStartOn({ allocator, state }: Context, frameworkId: string, role: string, agentId: string): boolean {
+  const all = Array.from(state.frameworks.get(frameworkId)?.claims.values() ?? [], ({ request }) => request);
+  const requests = all.filter((request) => request.role === role);
+  const fits = (request: ClaimRecord['request']) =>
+    allocator.claims.countFitting(request, agentId, Resources.empty) > 0 &&
+    (!request.together || allocator.claims.status(request)?.state === 'ready');
+  return requests.length === 0 || requests.some(fits);
+}
+
+/** Sums what is kept for the replacements of each framework's lost tasks. */
+export function listKept({ allocator, now, state }: Context, viewer: ViewAuthorizer): wire.KeptResources[] {
+  return [...state.frameworks.values()].flatMap(({ id, info }) =>
+    allocator.sharing.describe(id, now.monotonicMs).flatMap(({ kept: all, role }) => {
+      const kept = all.filter(({ kind, secured }) => kind !== 'turn' && !secured.isEmpty);
+      if (kept.length === 0 || !viewer.seesOffer({ frameworkId: id, role })) return [];
+      const agentIds = [...new Set(kept.map(({ agentId }) => agentId))];
+      const scalars = kept.map(({ secured }) => secured.filter(({ kind }) => kind.type === 'SCALAR'));
+      return {
+        framework_id: { value: id },
+        framework_name: info.name,
+        role,
+        resources: Resources.sum(scalars).toWire(),
+        agents: agentIds.length,
+        hostnames: agentIds.slice(0, MAX_KEPT_HOSTS).map((one) => state.agents.get(one)?.info.hostname ?? one),
+      };
+    }),
+  );
 }
 
 interface Use extends TimedUse {

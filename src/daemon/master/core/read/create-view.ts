@@ -2,6 +2,7 @@
 import type { MasterView } from '../model/view.js';
 import type { MasterCoreOptions } from '../options.js';
 import type { Context } from '../step/context.js';
+import { mayStartOn } from './claims.js';
 import { collectFrameworkGauges, collectMasterGauges } from './gauges.js';
 
 export function createMasterView(context: Context, options: MasterCoreOptions): MasterView {
@@ -49,7 +50,11 @@ export function createMasterView(context: Context, options: MasterCoreOptions): 
     offerIdOf: (offer) => state.offerIdOf(offer),
     inverseOfferStatuses: () => context.allocator.inverseOfferStatuses(),
     allocator: () => context.allocator.snapshot(),
-    isOfferAwaited: (offer) => context.allocator.isAwaited(offer, context.now.monotonicMs),
+    isOfferAwaited: (offer) =>
+      context.allocator.isAwaited(offer, context.now.monotonicMs, (frameworkId, role) =>
+        mayStartOn(context, frameworkId, role, offer.agentId),
+      ),
+    sharingOf: (id, monotonicMs = context.now.monotonicMs) => context.allocator.sharing.describe(id, monotonicMs),
     claimHolds: () =>
       [...state.claims].flatMap(({ request }) => {
         const { frameworkId, id, name, role } = request;

@@ -292,6 +292,7 @@ const wrapCluster = defineFilteredView<Omit<MasterView, 'maintenanceSchedule'>, 
     allocator: (view) => () => view.allocator(),
     isOfferAwaited: (view) => (offer) => view.isOfferAwaited(offer),
     claimHolds: () => () => [],
+    sharingOf: () => () => [],
     totals: (view) => () => view.totals(),
   },
 );

@@ -27,6 +27,7 @@ import type { MasterView } from '../../core/model/view.js';
 import { createExplainMasterState } from '../../core/read/explain-context.js';
 import { adviseOnRefusal } from '../../problems/framework-symptoms.js';
 import type { MasterHandlerContext } from '../handler-context.js';
+import { withSharing } from './why-sharing.js';
 
 export type WhyContext = Pick<MasterHandlerContext, 'clock' | 'leader' | 'view' | 'explainInSlices'>;
 
@@ -104,8 +105,10 @@ async function explainOffers(
   const work = context.explainInSlices({ ...first, viewer }, context.clock.now(), createExplainMasterState(view));
   for (let resumedAt: Instant | undefined; ; resumedAt = context.clock.now()) {
     const result = runSlice(context.clock, work, resumedAt);
-    if (result !== undefined)
-      return describeResult(withRefusal(result, view, { ...first, viewer }, context.clock.now()));
+    if (result !== undefined) {
+      const [query, now] = [{ ...first, viewer }, context.clock.now()];
+      return withRefusal(withSharing(describeResult(result), view, query, now), view, query, now);
+    }
     await new Promise((resolve) => setImmediate(resolve));
     if (context.view() !== view) return LEADER_CHANGED;
     // The queried framework or agent may have been removed between slices.
@@ -115,7 +118,7 @@ async function explainOffers(
 }
 
 /** Puts a recent refusal of the queried framework first, because no offer helps while its requests are refused. */
-function withRefusal(result: ExplainResult, view: MasterView, query: ExplainQuery, now: Instant): ExplainResult {
+function withRefusal(result: api.Response_Why, view: MasterView, query: ExplainQuery, now: Instant): api.Response_Why {
   const { frameworkId, viewer } = query;
   if (frameworkId === undefined) return result;
   const latest = [...view.taskEvidence.failures.values()].findLast(
@@ -132,8 +135,8 @@ function withRefusal(result: ExplainResult, view: MasterView, query: ExplainQuer
   return {
     ...result,
     summary: `The master refused the ${refused} ${taskId} ${age} ago: ${message.replace(/\.$/, '')}. ${result.summary}`,
-    firstStep: `${text} About its offers: ${result.firstStep}`,
-    commands: [...commands, ...result.commands],
+    first_step: `${text} About its offers: ${result.first_step}`,
+    commands: [...commands, ...(result.commands ?? [])],
   };
 }
 
