@@ -6,13 +6,15 @@ import { forcedKillText, suggestFailureRemedy } from '../api/messages/failure-re
 import { adviseOnQuota } from '../api/messages/queue-messages.js';
 import { hasLog, isRunFinished, type Run, usesJobCommand } from '../records/jobs.js';
 import type { QueuedRun } from '../records/queues.js';
-import { jobIdFromRunId, scheduledRunId } from '../records/run-id.js';
+import { jobIdFromRunId, runIdFromTaskId, scheduledRunId } from '../records/run-id.js';
 import type { Advice } from '../records/verdict.js';
 
 const MAX_SUGGESTED_PARENTS = 3;
 const MAY_BORROW = 'A run with --preemptible may borrow them.';
 const CLAIM_REMEDY =
   'until that has started, add agents, or ask its owner to hold it with "mesoctl job suspend JOB/RUN".';
+const FOREIGN_TASKS_REMEDY =
+  'It waits for tasks of another framework that have no time limit. If those are services, add agents, or request less.';
 const NOT_LENT = 'They are not lent to runs with volumes, or while another framework in their role wants offers.';
 
 /** Returns how commands select a run: by its job's name, unless that would select a newer run of another command. */
@@ -102,6 +104,13 @@ function adviseOnQueue({ jobId, reason, role, runId }: QueuedRun, isPreemptible:
           queue,
           claims,
         );
+      if (
+        reason.awaited.some(
+          ({ expectedAt, taskIds }) =>
+            expectedAt === undefined && taskIds.some((id) => runIdFromTaskId(id) === undefined),
+        )
+      )
+        return step(FOREIGN_TASKS_REMEDY, queue);
       return step(
         reason.state === 'no-agents' || reason.cause === 'LONG_RUNNING'
           ? 'Wait, add agents, or request less.'

@@ -2,6 +2,7 @@ import { expect, test, vi } from 'vitest';
 import { describeJob } from '../../../src/cli/workloads/job/show-job.js';
 import { describeWaitReason } from '../../../src/services/api/messages/queue-messages.js';
 import { withJobVerdict } from '../../../src/services/compat/add-verdicts.js';
+import { adviseOnRun } from '../../../src/services/diagnosis/run-advice.js';
 import { explainJob, explainJobState } from '../../../src/views/explain/explain-job.js';
 import { QUEUED_GANG } from '../../harness/batch-reports.js';
 import { jobOf } from '../../harness/fake-services.js';
@@ -88,4 +89,15 @@ test("why job asks the master about the run's constraints", async () => {
   client.why.mockResolvedValue({ summary: '' });
   await explainJob(withJobVerdict({ ...job, spec, runs }), client, Date.now(), new AbortController().signal);
   expect(JSON.stringify(client.why.mock.calls[0]?.[0].constraints)).toContain('b2');
+});
+
+test.each([
+  ['aurora-web-0', /another framework.*request less/],
+  ['sweep.20270101T000000Z-abc_1.1', /^Wait\.$/],
+])('a gang that waits for the task %s without a time limit is advised %s', (taskId, advice) => {
+  const reason = { type: 'claim', state: 'holding', held: 0, awaited: [{ host: 'n0', taskIds: [taskId] }] } as const;
+  const queued = { ...QUEUED_GANG, reason };
+  const [run] = jobOf('train', 'failed', 1).runs;
+  expect(run && adviseOnRun({ ...run, state: 'waiting', endedAt: undefined }, queued)?.text).toMatch(advice);
+  expect(describeWaitReason(queued)).toContain('n0 has room once tasks finish (');
 });

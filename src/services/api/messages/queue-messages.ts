@@ -162,8 +162,9 @@ function describeClaim({ awaited, cause, held, message, state }: ClaimProgress, 
   const busy = awaited.map(({ expectedAt, host, isKeptForReplacement, taskIds }) => {
     if (isKeptForReplacement) return `the free resources of ${host} are ${KEPT_TEXT}`;
     const names = [...new Set(taskIds.map((id) => shortRunName(runIdFromTaskId(id) ?? id)))];
-    const when = expectedAt === undefined ? 'once its tasks finish' : `by ${formatTimeAfter(expectedAt, since)}`;
-    return `${host} is free ${when}${names.length === 0 ? '' : ` (${formatFirst(names)})`}`;
+    const when =
+      expectedAt === undefined ? 'has room once tasks finish' : `is free by ${formatTimeAfter(expectedAt, since)}`;
+    return `${host} ${when}${names.length === 0 ? '' : ` (${formatFirst(names)})`}`;
   });
   return formatFirst(held === 0 ? busy : [`${held} ${held === 1 ? 'is' : 'are'} held`, ...busy]);
 }
