@@ -1,17 +1,20 @@
 /** Implements `offer claims` (docs/schemas/offer-claims.json). */
 import { formatAmounts } from '../../../offers/resources/amount-text.js';
-import { Resources } from '../../../offers/resources/resources.js';
 import { column } from '../../../views/fields/field.js';
 import type { Severity } from '../../../views/fields/rows.js';
 import { labelFramework } from '../../../wire/framework-names.js';
 import type { ClaimStatus } from '../../../wire/gen/mesoctl-claims.js';
-import type * as mesos from '../../../wire/gen/mesos.js';
 import { SERVICES_FRAMEWORK_NAME } from '../../../wire/validation/store-call.js';
 import { isMarathon } from '../../shared/list/framework-column.js';
 import { createListPrinter, type ServicesListFlags } from '../../shared/list/print-services-list.js';
+import { amountsOf, keptResourcesToJson, printKeptResources } from '../../shared/output/kept-resources.js';
 import { withinTimeout, withSession } from '../../shared/sessions/session.js';
 
-type Row = ClaimStatus & { readonly severity: Severity; readonly frameworkLabel: string | undefined };
+type Row = ClaimStatus & {
+  readonly severity: Severity;
+  readonly frameworkLabel: string | undefined;
+  readonly kept: readonly object[];
+};
 
 const MAX_LISTED_AGENTS = 3;
 
@@ -24,7 +27,7 @@ const COLUMNS = [
     priority: 2,
     width: 5,
   }),
-  column<Row>('state', 'text', ({ state }) => state.toLowerCase(), { priority: 1, width: 7, isState: true }),
+  column<Row>('state', 'text', stateText, { priority: 1, width: 7, isState: true }),
   column<Row>('agents', 'text', agentsText, { priority: 3, width: 6, maxWidth: 30 }),
   column<Row>('age', 'age', ({ since }) => since, { priority: 7, width: 3 }),
   column<Row>('expected', 'left', (row) => (row.state === 'HOLDING' ? row.expected_at : undefined), {
@@ -41,19 +44,21 @@ export function listClaims(flags: ServicesListFlags): Promise<void> {
     flags,
   );
   return withSession(flags, async (session) => {
-    const { claims = [] } = await withinTimeout(session.timeoutMs, 'the list of claims', (signal) =>
+    const { claims = [], kept = [] } = await withinTimeout(session.timeoutMs, 'the list of claims', (signal) =>
       session.client.callExtension({ type: 'LIST_CLAIMS' }, { signal }),
     );
     const { matches = [] } = await withinTimeout(session.timeoutMs, 'the list of frameworks', (signal) =>
       session.client.find({ kind: 'FRAMEWORKS', reference: SERVICES_FRAMEWORK_NAME }, { signal }),
     );
     const hasMarathon = matches.some(({ framework }) => framework !== undefined && isMarathon(framework));
+    const keptJson = keptResourcesToJson(kept);
     const rows = claims.map((status): Row => {
       const { claim, framework_name: name, state } = status;
       const frameworkLabel = hasMarathon ? labelFramework(claim.framework_id.value, name ?? '') : name;
-      return { ...status, frameworkLabel, severity: state === 'READY' ? 'normal' : 'waiting' };
+      return { ...status, frameworkLabel, kept: keptJson, severity: state === 'READY' ? 'normal' : 'waiting' };
     });
     await print(rows, session);
+    printKeptResources(kept, session.console);
   });
 }
 
@@ -62,8 +67,9 @@ function agentsText({ agents = [] }: Row): string {
   return agents.length > names.length ? `${names.join(',')} +${agents.length - names.length}` : names.join(',') || '-';
 }
 
-function amountsOf(resources: readonly mesos.Resource[] = []): [string, number][] {
-  return [...Resources.of(resources).quantities()];
+/** A paused claim keeps its chosen agents, and so the state HOLDING, but it holds nothing. */
+function stateText({ reason, state }: Row): string {
+  return state === 'HOLDING' && reason === 'LONG_RUNNING' ? 'waiting' : state.toLowerCase();
 }
 
 function claimToJson({ agents = [], claim, ...status }: Row): object {
@@ -88,5 +94,6 @@ function claimToJson({ agents = [], claim, ...status }: Row): object {
       pieces,
       shortfall: Object.fromEntries(amountsOf(shortfall)),
     })),
+    kept_for_replacements: status.kept,
   };
 }

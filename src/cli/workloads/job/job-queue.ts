@@ -6,14 +6,18 @@ import { queueRow } from '../../../views/fields/services/app-rows.js';
 import { isRunActive } from '../../../views/fields/services/job.js';
 import { ALL_RUNS_COLUMNS, QUEUE_COLUMNS } from '../../../views/fields/services/service-fields.js';
 import { NON_DESTRUCTIVE } from '../../../views/operations/deleted-names.js';
+import type { KeptResources } from '../../../wire/gen/mesoctl-claims.js';
 import { confirm } from '../../shared/input/confirm.js';
 import { createListPrinter, type ServicesListFlags } from '../../shared/list/print-services-list.js';
+import { keptResourcesToJson, printKeptResources } from '../../shared/output/kept-resources.js';
 import { send, withServicesSession } from '../../shared/sessions/services-session.js';
-import { withinTimeout } from '../../shared/sessions/session.js';
+import { type ClusterSession, withinTimeout } from '../../shared/sessions/session.js';
 import type { JobDeleteFlags } from './delete-jobs.js';
 import { jobToJson, queuedRunToJson } from './job-json.js';
 import { fetchOwnerFilter } from './own-account.js';
 import { resolveWholeJobs } from './resolve-job.js';
+
+const KEPT_TIMEOUT_MS = 2_000;
 
 export function listQueue(
   role: string | undefined,
@@ -35,6 +39,9 @@ export function listQueue(
     const rows = queue.rows
       .filter(({ account }) => isSelected(account))
       .map((queued, index) => ({ ...queueRow(queued, index), queued }));
+    const isWaiting = rows.some(({ queued }) => queued.reason !== undefined);
+    const kept = isWaiting ? await fetchKept(cluster) : [];
+    const kept_for_replacements = keptResourcesToJson(kept);
     // Positions count within a role, so they would be ambiguous without it.
     const showsRole = flags.columns !== undefined || rows.some((row) => row.role !== rows[0]?.role);
     const print = createListPrinter<(typeof rows)[number]>(
@@ -42,7 +49,7 @@ export function listQueue(
         columns: (all ? ALL_RUNS_COLUMNS : QUEUE_COLUMNS).filter(({ key }) => showsRole || key !== 'role'),
         optionalColumns: { label: ({ label }) => label !== '' },
         nameOf: ({ name }) => name,
-        recordOf: ({ queued }) => queuedRunToJson(queued),
+        recordOf: ({ queued }) => ({ ...queuedRunToJson(queued), kept_for_replacements }),
         empty: {
           text: flags.mine ? `None of your runs is ${state}.` : `No run is ${state}.`,
           hint: 'Try: mesoctl job list',
@@ -52,7 +59,16 @@ export function listQueue(
       flags,
     );
     await print(rows, session);
+    printKeptResources(kept, session.console);
   });
+}
+
+/** A failure does not prevent the list, which the scheduler has already returned. */
+async function fetchKept({ client, timeoutMs }: ClusterSession): Promise<readonly KeptResources[]> {
+  const response = await withinTimeout(Math.min(timeoutMs, KEPT_TIMEOUT_MS), 'the list of claims', (signal) =>
+    client.callExtension({ type: 'LIST_CLAIMS' }, { signal }),
+  ).catch(() => undefined);
+  return response?.kept ?? [];
 }
 
 /** Sets the priority of a job, or of a label's active jobs. Returns the exit status. */
