@@ -107,6 +107,23 @@ describe('agent drain', () => {
     expect(unaffected.console.stderr).not.toContain('warning');
   });
 
+  it("names other frameworks' tasks that fit on no other agent, with their executors", async () => {
+    const usage = (number: number, cpus: number) => ({
+      agent_id: agentOf(number).agent_id,
+      tasks: 2,
+      allocated: { cpus },
+    });
+    const agents = [
+      agentOf(1, { usage: usage(1, 2.5) }),
+      agentOf(2, { usage: usage(2, 1.9) }),
+      agentOf(3, { state: 'DRAINED' }),
+    ];
+    const tasks = ['web', 'api'].map((name) => taskOf(name, { executor_id: { value: `thermos-${name}` } }));
+    const { console, run } = setUp({}, 2, { agents, frameworks: [frameworkOf(1, { name: 'aurora' })], tasks });
+    expect(await run(DRAIN, { dryRun: true })).toBe(0);
+    expect(console.stderr).toContain("warning: no other agent has room now for 1 task of framework 'aurora': api.");
+  });
+
   it('drains although the frameworks cannot be read', async () => {
     const { cluster, console, run } = setUp();
     cluster.watch = () => {

@@ -5,11 +5,13 @@ import { formatCountWithNoun } from '../../../base/text/format.js';
 import { sh } from '../../../base/text/shell-word.js';
 import { withinTimeout } from '../../../client/within-timeout.js';
 import type { ServicesClient } from '../../../services/api/services-client.js';
+import { isBuiltInFrameworkId } from '../../../wire/app-reservations.js';
 import type * as api from '../../../wire/gen/mesoctl-api.js';
 import { isTerminal } from '../../../wire/task-state.js';
 import { toVolumeRows } from '../../fields/services/volume-rows.js';
 import { replaceControlChars } from '../../text/width.js';
 import { type AgentSession, type Notice, type NoticeListener, warning } from './agent-session.js';
+import { executorShareOf, findTasksWithoutRoom } from './drain-room.js';
 
 /**
  * Matches the framework name that Singularity's documentation and image use. Its enum includes every reason that
@@ -17,23 +19,41 @@ import { type AgentSession, type Notice, type NoticeListener, warning } from './
  */
 const AFFECTED_NAME = /singularity/i;
 
+const MAX_NAMED = 5;
+
 /**
- * Reports one warning for each framework with tasks on the agent that cannot parse REASON_AGENT_DRAINING. A failed
- * lookup does not prevent the drain.
+ * Warns of the other frameworks whose tasks on the agent fit nowhere else, or that cannot parse REASON_AGENT_DRAINING. A
+ * failed lookup does not prevent the drain.
  */
 export async function warnAboutDrain(agent: api.Agent, onNotice: NoticeListener, session: AgentSession): Promise<void> {
   if ((agent.usage?.tasks ?? 0) === 0) return;
   try {
     const frameworks = await readMatching(session, 'FRAMEWORKS', ({ frameworks: all = [] }) =>
-      all.filter(({ name = '' }) => AFFECTED_NAME.test(name)),
+      all.filter(
+        ({ detached, framework_id, state }) =>
+          state !== 'COMPLETED' && detached !== true && !isBuiltInFrameworkId(framework_id.value),
+      ),
     );
     if (frameworks.length === 0) return;
     const tasks = await readMatching(session, 'TASKS', ({ tasks: all = [] }) =>
       all.filter((task) => task.agent_id?.value === agent.agent_id.value && isRunning(task)),
     );
-    for (const { framework_id, name = '' } of frameworks) {
-      const { length } = tasks.filter((task) => task.framework_id.value === framework_id.value);
-      if (length > 0) onNotice(warning(warningText(name, length)));
+    const tasksOf = (all: readonly api.Task[], { framework_id }: api.Framework) =>
+      all.filter((task) => task.framework_id.value === framework_id.value);
+    for (const framework of frameworks) {
+      const { length } = tasksOf(tasks, framework);
+      const { name = '' } = framework;
+      if (length > 0 && AFFECTED_NAME.test(name)) onNotice(warning(warningText(name, length)));
+    }
+    const foreign = frameworks.flatMap((framework) => tasksOf(tasks, framework));
+    if (foreign.length === 0) return;
+    const others = await readMatching(session, 'AGENTS', ({ agents = [] }) =>
+      agents.filter(({ agent_id, state }) => state === 'ACTIVE' && agent_id.value !== agent.agent_id.value),
+    );
+    const unfit = findTasksWithoutRoom(foreign, executorShareOf(agent, tasks), others);
+    for (const framework of frameworks) {
+      const own = tasksOf(unfit, framework);
+      if (own.length > 0) onNotice(warning(noRoomText(framework.name ?? '', own)));
     }
   } catch (error) {
     if (!(error instanceof MesoError)) throw error;
@@ -83,6 +103,15 @@ export function strandedWarning({ agent_id }: api.Agent, names: readonly string[
 
 function isRunning({ place, state }: api.Task): boolean {
   return place === 'LIVE' && (state === undefined || !isTerminal(state));
+}
+
+function noRoomText(framework: string, tasks: readonly api.Task[]): string {
+  const names = tasks.slice(0, MAX_NAMED).map(({ name, task_id }) => name || task_id.value);
+  const more = tasks.length > MAX_NAMED ? ` and ${tasks.length - MAX_NAMED} more` : '';
+  return replaceControlChars(
+    `no other agent has room now for ${formatCountWithNoun(tasks.length, 'task')} of framework '${framework}': ${names.join(', ')}${more}. ` +
+      'A replacement waits until other tasks finish. Add an agent first, or make room: "mesoctl job suspend JOB/RUN" keeps a run from starting more tasks.',
+  );
 }
 
 function warningText(name: string, tasks: number): string {
