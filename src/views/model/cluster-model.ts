@@ -78,6 +78,10 @@ export interface ClusterSummary {
 }
 
 export interface ClusterTotals extends ClusterSums {
+  /** The part of `free` on agents that accept no tasks, such as drained ones. */
+  readonly inactive: ClusterSums['free'];
+  /** `free - held - inactive`: what a new task could get. */
+  readonly usable: ClusterSums['free'];
   readonly agents: ReadonlyMap<api.Agent_State, number>;
   readonly frameworks: ReadonlyMap<api.Framework_State, number>;
   /** Number of LIVE and UNREACHABLE tasks in each task state. */

@@ -6,6 +6,7 @@
 
 import { isBuiltInFrameworkId } from '../../wire/app-reservations.js';
 import type * as api from '../../wire/gen/mesoctl-api.js';
+import { freeAmounts } from '../fields/amounts.js';
 import type { AgentRow, FrameworkRow, OfferRow, TaskRow } from '../fields/rows.js';
 import { AmountSum } from './amounts.js';
 import type { ClusterTotals } from './cluster-model.js';
@@ -26,6 +27,7 @@ export class TotalsTracker {
   readonly #offered = new AmountSum();
   readonly #others = new AmountSum();
   readonly #held = new AmountSum();
+  readonly #inactive = new AmountSum();
   readonly #agents = new Tally<api.Agent_State>();
   readonly #frameworks = new Tally<api.Framework_State>();
   readonly #tasks = new Tally<string>();
@@ -38,6 +40,8 @@ export class TotalsTracker {
   addAgent({ agent, usage }: AgentRow, sign: 1 | -1): void {
     this.#agents.add(agent.state, sign);
     if (PRESENT.has(agent.state)) this.#addResources(agent.total, usage, sign);
+    if (PRESENT.has(agent.state) && agent.state !== 'ACTIVE' && agent.total !== undefined)
+      this.#inactive.add(freeAmounts(agent.total, usage.allocated, usage.offered, usage.others, usage.held), sign);
   }
 
   /** Replaces the totals of the objects that the master omitted from the snapshot. */
@@ -83,6 +87,7 @@ export class TotalsTracker {
   toTotals(offerOf: (key: string) => OfferRow | undefined, roleCount: number): ClusterTotals {
     const taken = [this.#allocated, this.#offered, this.#others];
     const whole = this.#total.atLeast(...taken);
+    const unusable = [...taken, this.#held, this.#inactive];
     const oldest = this.#offers.first;
     const frameworkName = oldest === undefined ? undefined : offerOf(oldest.key)?.frameworkName;
     return {
@@ -92,6 +97,11 @@ export class TotalsTracker {
       others: this.#others.toAmounts(),
       free: whole.without(...taken).toAmounts(),
       held: this.#held.toAmounts(),
+      inactive: this.#inactive.toAmounts(),
+      usable: whole
+        .atLeast(...unusable)
+        .without(...unusable)
+        .toAmounts(),
       agents: this.#agents.counts,
       agentCount: this.#agents.sum(),
       frameworks: this.#frameworks.counts,

@@ -42,12 +42,13 @@ function problemSentences(model: ClusterModel, now: number): readonly string[] {
 }
 
 function resourceSentence({ cluster, totals }: ClusterModel, { name, word, format }: ResourceKind): string {
-  const { total, allocated, offered, others, free, held } = totals;
+  const { total, allocated, offered, others, usable, held, inactive } = totals;
   const part = (amounts: ClusterTotals['total']) =>
     `${format(amounts[name])} (${formatPercent(amounts[name], total[name])})`;
   const ofOthers = cluster.visibility === '' ? '' : `, used by others ${part(others)}`;
-  const ofClaims = held[name] > 0 ? `, of which ${format(held[name])} held for claims` : '';
-  return `${word}: ${format(total[name])}, allocated ${part(allocated)}, offered ${part(offered)}${ofOthers}, free ${part(free)}${ofClaims}`;
+  const ofClaims = held[name] > 0 ? `, held for claims ${part(held)}` : '';
+  const ofInactive = inactive[name] > 0 ? `, unused on inactive agents ${part(inactive)}` : '';
+  return `${word}: ${format(total[name])}, allocated ${part(allocated)}, offered ${part(offered)}${ofOthers}, free ${part(usable)}${ofClaims}${ofInactive}`;
 }
 
 function countSentence(name: string, count: number, counts: ReadonlyMap<string, number>): string {

@@ -21,6 +21,7 @@ import { wrapWords } from '../text/wrap.js';
 import { problemDetailLines, problemHeadline } from './problem-lines.js';
 import { serviceOverviewLines } from './service-lines.js';
 import { stateCounts } from './state-counts.js';
+import { describeUnusable } from './unusable-resources.js';
 
 const WIDTH = 80;
 const NAME_WIDTH = 24;
@@ -71,7 +72,7 @@ function problemLines(model: ClusterModel, now: number, isTerminal: boolean): re
 /** Renders the resource table. Narrows the TOTAL column when OTHERS is shown, to stay within 80 cells. */
 function resourceLines({ cluster, totals }: ClusterModel): readonly string[] {
   const isRestricted = cluster.visibility !== '';
-  const parts = [totals.allocated, totals.offered, ...(isRestricted ? [totals.others] : []), totals.free];
+  const parts = [totals.allocated, totals.offered, ...(isRestricted ? [totals.others] : []), totals.usable];
   const names = ['ALLOCATED', 'OFFERED', ...(isRestricted ? ['OTHERS'] : []), 'FREE'];
   const [amountWidth, totalWidth] = isRestricted ? [9, 10] : [9, 12];
   const headings = names.map((text) => padStartTo(text, amountWidth + 6)).join('');
@@ -82,7 +83,7 @@ function resourceLines({ cluster, totals }: ClusterModel): readonly string[] {
     );
     return padEndTo(heading, 8) + cells.join('') + padStartTo(format(total), totalWidth);
   });
-  return [padEndTo('', 8) + headings + padStartTo('TOTAL', totalWidth), ...rows];
+  return [padEndTo('', 8) + headings + padStartTo('TOTAL', totalWidth), ...rows, ...describeUnusable(totals)];
 }
 
 function countLines({ totals }: ClusterModel, now: number): readonly string[] {

@@ -44,6 +44,25 @@ describe('overviewLines', () => {
     expect(text).not.toMatch(/LAST|sent\/s|launches\/s/);
   });
 
+  it('does not count held resources, or those of a drained agent, as free', () => {
+    const { model } = open();
+    const agent = (value: string, state: 'ACTIVE' | 'DRAINED', held: number) => ({
+      agent_id: { value },
+      state,
+      total: { cpus: 8 },
+      usage: { agent_id: { value }, held: { cpus: held } },
+    });
+    const freeCpus = () => Number(/^CPU(?: +\S+){4} +(\S+)/m.exec(overviewLines(model, NOW_MS).join('\n'))?.[1]);
+    const before = freeCpus();
+    const agents_updated = { agents: [agent('x', 'ACTIVE', 6), agent('y', 'DRAINED', 0)] };
+    model.apply({ type: 'AGENTS_UPDATED', time: NOW_MS / 1000, agents_updated } as never, NOW_MS);
+    model.tick(NOW_MS);
+    expect(freeCpus()).toBeCloseTo(before + 2, 0);
+    expect(overviewLines(model, NOW_MS)).toEqual(
+      expect.arrayContaining(['held for claims: 6 CPU', 'unused on inactive agents: 8 CPU']),
+    );
+  });
+
   it('lists problems, and truncates and sanitizes untrusted names', () => {
     const { stream, model } = open();
     model.apply(

@@ -4,6 +4,7 @@ import type { PropsWithChildren } from 'react';
 import { formatAge, formatAgeSince, formatCount, formatPercent, formatRate } from '../../../../base/text/format.js';
 import { hasNonZeroAmount, RESOURCE_KINDS } from '../../../fields/amounts.js';
 import type { ClusterTotals } from '../../../model/cluster-model.js';
+import { describeUnusable } from '../../../plain/unusable-resources.js';
 import { allocationBar, sparkline } from '../../../text/bars.js';
 import { type Count, Counts } from '../../components/counts.js';
 import { Label } from '../../components/label.js';
@@ -13,8 +14,8 @@ import { useTop } from '../../hooks/use-top.js';
 import { agentStateCounts, taskStateCounts } from '../table-specs.js';
 import type { Overview } from './use-overview.js';
 
-/** The parts that add up to the total. `others` belongs to frameworks that the user may not see. */
-const PARTS = ['allocated', 'offered', 'others', 'free'] as const;
+/** The parts that add up to the total, with those of `describeUnusable`. `others` belongs to frameworks that the user may not see. */
+const PARTS = ['allocated', 'offered', 'others', 'usable'] as const;
 const HISTORY_CELLS = 12;
 const LAUNCH_HISTORY_CELLS = 8;
 /** Five minutes, as a number of history points. */
@@ -23,6 +24,16 @@ const FIVE_MINUTES = 60;
 const MIN_BAR_CELLS = 8;
 
 export function ResourceTable(data: Overview) {
+  const unusable = describeUnusable(data.totals);
+  return (
+    <Stack>
+      <ResourceColumns {...data} />
+      {unusable.length > 0 && <Label>{unusable.join('; ')}</Label>}
+    </Stack>
+  );
+}
+
+function ResourceColumns(data: Overview) {
   const { columns, theme } = useTop();
   const { history, isRestricted, totals } = data;
   const kinds = resourceKinds(totals);
@@ -35,7 +46,7 @@ export function ResourceTable(data: Overview) {
       </Stack>
       {PARTS.filter((part) => isRestricted || part !== 'others').map((part) => (
         <Stack key={part} alignItems="flex-end">
-          <Label>{part.toUpperCase()}</Label>
+          <Label>{part === 'usable' ? 'FREE' : part.toUpperCase()}</Label>
           {kinds.map(({ name, format }) => (
             <Box key={name}>
               <Label>{format(totals[part][name])}</Label>
