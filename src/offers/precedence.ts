@@ -25,6 +25,10 @@ export interface KeepBid {
   readonly request?: TurnRequest;
 }
 
+interface TurnBid extends KeepBid {
+  readonly reason: 'loss' | 'revive' | 'guess';
+}
+
 interface TurnRequest {
   readonly nowMs: number;
   /** For how long claims that are about to start have refused the framework a turn. */
@@ -189,6 +193,16 @@ export function decide(challenger: Claim | KeepBid, hold: Hold): Decision {
 /** Whether the challenger may use an agent that has this hold, or none. */
 export function wins(challenger: Claim | KeepBid, hold: Hold | undefined): boolean {
   return hold === undefined || hold.claim === challenger || decide(challenger, hold).winner === 'challenger';
+}
+
+/**
+ * Whether a new turn takes the agent of a present one. A replacement that is not doubtful goes before any other turn,
+ * and a framework's turn with better evidence replaces its own.
+ */
+export function supersedes(turn: TurnBid, present: TurnBid): boolean {
+  const rank = ({ reason }: TurnBid) => ['guess', 'revive', 'loss'].indexOf(reason);
+  const mayTake = turn.client === present.client || (turn.reason === 'loss' && !turn.isDoubtful);
+  return mayTake && rank(turn) > rank(present);
 }
 
 /** The order in which claims choose agents: guaranteed ones first, then by ascending position and share, then by age. */

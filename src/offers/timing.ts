@@ -64,9 +64,11 @@ export const ANSWER_MS = { min: 3000, held: 7000, max: 65_000 };
 export const DRAIN_FACTOR = 1.25;
 /** The pause after an unused turn. Above the fair share, it is at least as long as that turn. */
 export const REST_MS = 30_000;
-/** The most simultaneous turns for lost tasks, as a part of the agents. Their first turns may be `min` in any cluster. */
-export const TURNS_FOR_LOSSES = { min: 3, partOfAgents: 0.1 };
-/** Batch work that waits only briefly is not delayed for an extra task. Evidence of demand expires after this time. */
+/** The most turns of a framework that collect whole agents at once: this part of the agents, and at least `min`. */
+export const WHOLE_TURNS = { min: 3, partOfAgents: 0.1 };
+/** For how long a REVIVE is evidence of demand, if no turn can start at once. */
+export const REVIVED_MS = 60_000;
+/** Batch work that waits only briefly is not delayed for an extra task. */
 export const EXTRA_AFTER_MS = 60_000;
 /**
  * An extra task that has not been given back after `max` counts as ordinary use. For a service, the time starts at `min`

@@ -291,6 +291,11 @@ export class AgentState {
     public info: mesos.AgentInfo,
   ) {}
 
+  /** The untagged resources that no task or executor uses. */
+  get unused(): Resources {
+    return this.total.subtract(this.allocated.unallocated());
+  }
+
   /** The resources that a claim cannot get now. */
   get occupied(): Resources {
     return this.allocated.add(this.kept);

@@ -154,7 +154,7 @@ export class Sharing implements AllocatorSharing {
     if (client === undefined) return;
     if (hasPlace) this.#turns.onLoss(client, nowMs);
     else if (loss !== undefined) this.#lose(client, loss);
-    this.#turns.onTaskEnded(client, outcome === 'preempted' ? undefined : agent, nowMs);
+    this.#turns.onTaskEnded(client, outcome === 'preempted' ? undefined : agent);
   }
 
   /** Returns why a task that has ended counts as lost. A task that does not may give an extra task back. */

@@ -1,89 +1,31 @@
 /**
- * Rule 2: a framework that cannot claim gets *turns*, in which one agent's free and freed resources are collected for it.
- * The end of a task and a REVIVE are evidence of demand, and start a turn at once. Without evidence, a turn is a guess.
+ * Starts and ends *turns*, in which one agent's free and freed resources are collected for a framework that cannot claim.
+ * The end of a task and a REVIVE start one at once. A turn that neither a lost task nor a REVIVE has caused is a guess.
  */
+import { getOrInsert } from '../../base/get-or-insert.js';
 import type { AgentState, FrameworkRoleClient } from '../allocator/allocator-state.js';
 import { FairShares } from '../allocator/fair-share.js';
-import { isWithinGuarantee } from '../claims/admission.js';
 import type { Claim } from '../claims/claim.js';
-import { isClaimable, Piece } from '../claims/piece.js';
-import { decide, type KeepBid, wins } from '../precedence.js';
-import { fromMilli } from '../resources/resource-value.js';
+import { decide, supersedes, wins } from '../precedence.js';
 import { Resources } from '../resources/resources.js';
-import { ANSWER_MS, EXTRA_AFTER_MS, HOLD_TIMEOUT, KEEP_MS, REST_MS, TURNS_FOR_LOSSES } from '../timing.js';
+import { ANSWER_MS, EXTRA_AFTER_MS, HOLD_TIMEOUT, KEEP_MS } from '../timing.js';
 import type { BatchAgents } from './batch-agents.js';
-import { intersect, Keep, type KeepContext, type Keeps, mayKeepOn } from './keeps.js';
-import { EPSILON, STANDARD_SCALARS, type Tenant, type Tenants } from './tenant.js';
+import { intersect, type Keep, type KeepContext, type Keeps, mayKeepOn } from './keeps.js';
+import { Taker, Turn } from './taker.js';
+import type { Tenant, Tenants } from './tenant.js';
 import type { TurnState } from './types.js';
-
-/** The number of ports in a guess. */
-const PORTS = 8;
-
-/** A turn for a `loss` or for other `evidence` collects its whole agent, because the next task's size is unknown. */
-type Reason = 'loss' | 'evidence' | 'guess';
-
-class Turn extends Keep {
-  override isDoubtful = this.tenant.losses.isDoubtful;
-  sinceMs = 0;
-  /** When the tasks that the turn waits for should have finished. */
-  drainedAtMs = 0;
-  completeAtMs: number | undefined;
-  endsAtMs = Number.POSITIVE_INFINITY;
-  /** Whether a task has ended on the agent during the turn, or has caused it. */
-  hasProgress = false;
-  /** It lasts at least until then, because the framework may not be ready or may have a filter. */
-  lastsUntilMs = 0;
-
-  constructor(
-    agent: AgentState,
-    readonly taker: Taker,
-    readonly reason: Reason,
-    override readonly isAboveShare: boolean,
-  ) {
-    super(agent, taker.client, taker.tenant, reason === 'loss' ? 'replacement' : 'turn');
-  }
-
-  /** An agent has one turn. A replacement goes before any other, and evidence before the same framework's guess. */
-  supersedes(other: Turn): boolean {
-    if (this.kind === 'replacement' && other.kind === 'turn' && !this.isDoubtful) return true;
-    return (
-      this.taker === other.taker && other.reason !== 'loss' && this.reason !== 'guess' && this.reason !== other.reason
-    );
-  }
-}
-
-class Taker {
-  readonly turns = new Set<Turn>();
-  readonly triedAtMs = new WeakMap<AgentState, number>();
-  fairShare = 0;
-  /** The number of simultaneous turns that the framework may have. */
-  width = 1;
-  restsUntilMs = Number.NEGATIVE_INFINITY;
-  restsAfter: Reason = 'guess';
-  /** The times of the last loss, of other evidence that no turn has followed yet, and of the last launch in a turn. */
-  lostAtMs = Number.NEGATIVE_INFINITY;
-  evidenceAtMs = Number.NEGATIVE_INFINITY;
-  launchedAtMs = Number.NEGATIVE_INFINITY;
-  /** The time since which claims that are about to start have refused it a turn. */
-  refusedSinceMs: number | undefined;
-
-  constructor(
-    readonly client: FrameworkRoleClient,
-    readonly tenant: Tenant,
-  ) {}
-}
 
 export class Turns {
   readonly #turns = new Map<AgentState, Turn>();
   readonly #takers = new WeakMap<FrameworkRoleClient, Taker>();
-  /** The takers that had lost tasks at the last review. */
+  /** The takers that had lost tasks without places at the last review. */
   #withLosses: readonly Taker[] = [];
-  /** The events since the last `respond`: launches in turns, REVIVE calls, ends of takers' tasks, and any task that finished. */
+  /** The events since the last `respond`: launches, REVIVE calls, ends of takers' tasks, and any task that finished. */
   readonly #used = new Set<Turn>();
   readonly #revived = new Set<Taker>();
-  readonly #endedOn = new Map<AgentState, Taker>();
+  readonly #vacating = new Set<Taker>();
   readonly #finishedOn = new Set<AgentState>();
-  /** Which gangs are about to start, by the standard of each taker. It is valid for one call of `respond` and `review`. */
+  /** Which gangs are about to start, by the standard of each taker. It is valid until the next `respond`. */
   readonly #startingGangs = new Map<Taker, Map<Claim, boolean>>();
   #waitingSinceMs: number | undefined;
   #nowMs = 0;
@@ -97,30 +39,23 @@ export class Turns {
 
   // Events.
 
-  /** Records a REVIVE. It ends the rest after a guess, but repeating it does not renew a turn that it has caused. */
   onRevived(client: FrameworkRoleClient): void {
     if (!client.isBuiltInScheduler) this.#revived.add(this.#takerOf(client));
   }
 
-  /** Records the end of one of the client's tasks, which ends its rest. `agent` is where it may launch the next. */
-  onTaskEnded(client: FrameworkRoleClient, agent: AgentState | undefined, nowMs: number): void {
+  /** Records the end of one of the client's tasks. That ends its rest, and it may launch the next on `agent`. */
+  onTaskEnded(client: FrameworkRoleClient, agent: AgentState | undefined): void {
     if (client.isBuiltInScheduler) return;
     const taker = this.#takerOf(client);
-    taker.evidenceAtMs = nowMs;
     taker.restsUntilMs = Number.NEGATIVE_INFINITY;
-    if (agent !== undefined && this.keeps.isEnforced) this.#endedOn.set(agent, taker);
+    if (agent === undefined || !this.keeps.isEnforced) return;
+    taker.vacatedAgents.add(agent);
+    this.#vacating.add(taker);
   }
 
-  /** Records that the client has lost a task, or the place of one. Each such task may have a turn of its own. */
+  /** Records that the client has lost a task, or the place of one. */
   onLoss(client: FrameworkRoleClient, nowMs: number): void {
-    if (client.isBuiltInScheduler) return;
-    const taker = this.#takerOf(client);
-    const max = Math.max(TURNS_FOR_LOSSES.min, this.#maxWidth);
-    const present = [...taker.turns].filter(({ reason }) => reason === 'loss').length;
-    const wanted = Math.max(taker.tenant.losses.count, present + 1);
-    taker.width = Math.max(taker.width, Math.min(max, wanted));
-    taker.lostAtMs = nowMs;
-    taker.restsUntilMs = Number.NEGATIVE_INFINITY;
+    if (!client.isBuiltInScheduler) this.#takerOf(client).onLoss(nowMs);
   }
 
   onTaskFinished(agent: AgentState): void {
@@ -129,8 +64,8 @@ export class Turns {
     else if (this.#withLosses.length > 0) this.#finishedOn.add(agent);
   }
 
-  /** Records a launch. Returns undefined if it uses no turn, and otherwise whether it is above the fair share. */
-  onTaskAdded(agent: AgentState, tenant: Tenant): { readonly isAboveShare: boolean } | undefined {
+  /** Records a launch, and returns the turn that it uses. That lasts for the other tasks of the same offer. */
+  onTaskAdded(agent: AgentState, tenant: Tenant): Turn | undefined {
     const turn = this.#turns.get(agent);
     if (turn?.tenant !== tenant) return undefined;
     this.#used.add(turn);
@@ -146,13 +81,11 @@ export class Turns {
   }
 
   describe(client: FrameworkRoleClient, nowMs: number): TurnState {
-    const taker = this.#takers.get(client) ?? new Taker(client, this.tenants.of(client.frameworkId, client.role.path));
+    const taker = this.#takers.get(client) ?? this.#createTaker(client);
     taker.fairShare = new FairShares().ofClient(client);
-    const isAboveShare = this.#isAboveShare(taker);
-    const { fairShare, restsUntilMs, tenant, turns } = taker;
+    const { fairShare, isAboveShare, restsUntilMs, tenant, turns } = taker;
     const needsExtra = isAboveShare && tenant.losses.unplaced.size === 0;
-    const extraAtMs = Math.max(tenant.nextExtraAtMs, (this.#waitingSinceMs ?? nowMs) + EXTRA_AFTER_MS);
-    const nextAtMs = Math.max(nowMs, restsUntilMs, needsExtra ? extraAtMs : nowMs);
+    const nextAtMs = Math.max(nowMs, restsUntilMs, needsExtra ? this.#extraAtMs(tenant, nowMs) : nowMs);
     return { fairShare, isAboveShare, nextTurnInMs: turns.size > 0 ? undefined : nextAtMs - nowMs };
   }
 
@@ -162,76 +95,64 @@ export class Turns {
   respond(nowMs: number): void {
     this.#nowMs = nowMs;
     if (this.#startingGangs.size > 0) this.#startingGangs.clear();
-    if (this.#used.size + this.#revived.size + this.#endedOn.size + this.#finishedOn.size === 0) return;
+    if (this.#used.size + this.#revived.size + this.#vacating.size + this.#finishedOn.size === 0) return;
     for (const turn of this.#used) this.#afterLaunch(turn);
-    for (const taker of this.#revived) this.#afterRevive(taker);
-    for (const [agent, taker] of this.#endedOn) {
-      const turn = this.#turns.get(agent);
-      const current = this.#tryStart(taker, agent) ?? (turn?.taker === taker ? turn : undefined);
-      if (current?.reason !== 'loss') continue;
-      this.#begin(current);
-      current.hasProgress = true;
-      current.lastsUntilMs = nowMs + KEEP_MS.killed;
+    for (const taker of this.#revived) taker.onRevived(nowMs);
+    for (const taker of this.#vacating.union(this.#revived)) {
+      for (const agent of taker.vacatedAgents) this.#startOnVacated(taker, agent);
+      taker.vacatedAgents.clear();
     }
     for (const agent of this.#finishedOn) this.#followFinish(agent);
-    for (const events of [this.#used, this.#revived, this.#endedOn, this.#finishedOn]) events.clear();
+    for (const events of [this.#used, this.#revived, this.#vacating, this.#finishedOn]) events.clear();
   }
 
   /** Ends the turns that are over, and starts those that are due. Returns whether any framework can get turns. */
   review(): boolean {
+    const nowMs = this.#nowMs;
     for (const turn of this.#turns.values()) this.#advance(turn);
-    this.#waitingSinceMs = this.keeps.isEnforced ? (this.#waitingSinceMs ?? this.#nowMs) : undefined;
-    const fairShares = new FairShares();
-    const takers = (this.keeps.isEnforced ? this.context.ledger.clients : [])
+    this.#waitingSinceMs = this.keeps.isEnforced ? (this.#waitingSinceMs ?? nowMs) : undefined;
+    const takers = this.context.ledger.clients
       .filter((client) => client !== undefined)
       .filter((client) => this.#takesTurns(client))
       .map((client) => this.#takerOf(client));
+    const fairShares = new FairShares();
     let candidates: readonly AgentState[] | undefined;
     for (const taker of takers) {
       taker.fairShare = fairShares.ofClient(taker.client);
-      taker.tenant.losses.forgetOld(this.#nowMs);
-      if (this.#nowMs < taker.restsUntilMs) continue;
-      const isFull = taker.turns.size >= taker.width && !this.#hasEvidence(taker) && taker.tenant.losses.count === 0;
-      if (isFull) continue;
-      candidates ??= this.batch.listCandidates(this.#nowMs);
-      for (const agent of this.#sort(taker, candidates)) this.#tryStart(taker, agent);
+      taker.tenant.losses.forgetOld(nowMs);
+      if (!taker.mayStartTurn(nowMs)) continue;
+      candidates ??= this.batch.listCandidates(nowMs);
+      for (const agent of taker.sort(candidates)) this.#tryStart(taker, agent);
     }
     this.#withLosses = takers.filter(({ tenant }) => tenant.losses.unplaced.size > 0);
     return takers.length > 0;
   }
 
-  /** A launch earns one more simultaneous turn. It ends its own turn, unless that is needed for another lost task. */
+  /** A launch ends its turn, unless another lost task could start there, and those that were only for the same task. */
   #afterLaunch(turn: Turn): void {
-    const { taker, tenant } = turn;
-    taker.launchedAtMs = this.#nowMs;
-    if (turn.reason !== 'loss') taker.width++;
-    const hasMore = tenant.losses.unplaced.size > 0 || this.#hasPlace(taker, turn.agent);
-    const isUseful = turn.reason === 'loss' && hasMore && this.batch.hasRoomFor(turn.agent, this.#neededSize(taker));
-    if (isUseful) this.#begin(turn);
+    const { agent, reason, taker } = turn;
+    taker.onTurnUsed(turn, this.#nowMs);
+    const hasMore = reason === 'loss' && taker.lacksTaskFor(agent);
+    if (hasMore && this.batch.hasRoomFor(agent, taker.neededSize)) this.#begin(turn);
     else this.drop(turn);
-    for (const other of taker.turns) if (this.#isObsolete(other)) this.#end(other);
+    for (const other of taker.turns) if (isObsolete(other)) this.#end(other);
   }
 
-  /** A framework that revives may have been waiting to replace its lost tasks, so their agents come first. */
-  #afterRevive(taker: Taker): void {
-    taker.evidenceAtMs = this.#nowMs;
-    if (taker.restsAfter === 'guess') taker.restsUntilMs = Number.NEGATIVE_INFINITY;
-    const { placed, unplaced } = taker.tenant.losses;
-    for (const losses of this.keeps.isEnforced ? [placed, unplaced] : [])
-      for (const { agentId } of losses.values().take(taker.width)) {
-        const agent = this.context.ledger.agentOfId.get(agentId);
-        if (agent !== undefined && this.#turns.get(agent)?.reason !== 'loss') this.#endedOn.set(agent, taker);
-      }
+  /** A turn on the agent of a lost task lasts at least as long as a killed task's place, whatever the framework answers. */
+  #startOnVacated(taker: Taker, agent: AgentState): void {
+    const turn = this.#tryStart(taker, agent) ?? this.#turns.get(agent);
+    if (turn?.taker !== taker || turn.reason !== 'loss') return;
+    this.#begin(turn);
+    turn.hasProgress = true;
+    turn.lastsUntilMs = this.#nowMs + KEEP_MS.killed;
   }
 
   /** Gives a lost task the agent on which a task has just finished, if need be in place of one where none has. */
   #followFinish(agent: AgentState): void {
     for (const taker of this.#withLosses) {
-      const size = this.#neededSize(taker);
-      if (this.#reasonFor(taker, agent) !== 'loss' || !this.batch.hasRoomFor(agent, size)) continue;
-      const isStalled = (turn: Turn) =>
-        !turn.hasProgress && turn.secured.scalarMilli('cpus') < size.scalarMilli('cpus');
-      const started = this.#tryStart(taker, agent, [...taker.turns].find(isStalled));
+      if (taker.reasonFor(agent, this.#nowMs) !== 'loss' || !this.batch.hasRoomFor(agent, taker.neededSize)) continue;
+      const stalled = [...taker.turns].find((turn) => !turn.hasProgress && !hasEnough(turn));
+      const started = this.#tryStart(taker, agent, stalled);
       if (started !== undefined) started.hasProgress = true;
     }
   }
@@ -239,9 +160,9 @@ export class Turns {
   #advance(turn: Turn): void {
     const { agent, client, taker } = turn;
     const nowMs = this.#nowMs;
-    turn.isDoubtful = turn.tenant.losses.isDoubtful;
-    const isDisplaced = !mayKeepOn(agent, client) || !wins(turn, this.context.claims.holds.get(agent));
-    if (isDisplaced || !this.keeps.isEnforced || !this.#takesTurns(client) || this.#isObsolete(turn)) {
+    turn.isDoubtful = turn.reason === 'loss' && turn.tenant.losses.isDoubtful;
+    const hasAgent = mayKeepOn(agent, client) && wins(turn, this.context.claims.holds.get(agent));
+    if (!hasAgent || !this.#takesTurns(client) || isObsolete(turn)) {
       this.#end(turn);
       return;
     }
@@ -254,11 +175,7 @@ export class Turns {
     this.keeps.touch(agent);
     if (nowMs < Math.max(turn.endsAtMs, turn.lastsUntilMs)) return;
     this.#end(turn);
-    // A framework that has launched elsewhere meanwhile has demand, so only this agent did not suit it.
-    if (taker.launchedAtMs > turn.sinceMs || taker.lostAtMs > turn.sinceMs) return;
-    taker.restsAfter = turn.reason;
-    taker.restsUntilMs = nowMs + Math.max(REST_MS, turn.isAboveShare ? nowMs - turn.sinceMs : 0);
-    taker.width = turn.tenant.losses.hasOutage ? Math.min(2 * taker.width, this.#maxWidth) : 1;
+    taker.onTurnUnused(turn, nowMs);
   }
 
   /** Whether the turn has all that it can expect. */
@@ -268,13 +185,7 @@ export class Turns {
     if (turn.wasFilled || turn.reason === 'guess') return turn.wasFilled || isDrained;
     // Runs of which none has finished yet get the time that a framework has to answer.
     if (isDrained) return !this.batch.hasRuns(turn.agent) || waitedMs >= ANSWER_MS.max;
-    const hasEnough = turn.secured.scalarMilli('cpus') >= this.#neededSize(turn.taker).scalarMilli('cpus');
-    return hasEnough && waitedMs >= HOLD_TIMEOUT.firstMs;
-  }
-
-  /** Whether the turn's lost task has been replaced elsewhere. */
-  #isObsolete({ agent, reason, taker }: Turn): boolean {
-    return reason === 'loss' && taker.tenant.losses.unplaced.size === 0 && !this.#hasPlace(taker, agent);
+    return hasEnough(turn) && waitedMs >= HOLD_TIMEOUT.firstMs;
   }
 
   /** Ends a turn without a launch, and takes its offer back. */
@@ -289,56 +200,36 @@ export class Turns {
     this.drop(turn);
   }
 
-  /** Starts a turn on the agent if the taker may have one there. A guess, or else `stalled`, makes way for evidence. */
+  /** Starts a turn on the agent if the taker may have one there. A guess, or else `stalled`, makes way for a better one. */
   #tryStart(taker: Taker, agent: AgentState, stalled?: Turn): Turn | undefined {
-    const { client, turns } = taker;
-    const isKnown = this.context.ledger.agents[agent.slot] === agent;
-    if (!isKnown || this.#nowMs < taker.restsUntilMs || !this.#takesTurns(client) || !mayKeepOn(agent, client)) return;
-    const reason = this.#reasonFor(taker, agent);
+    const nowMs = this.#nowMs;
+    const isUsable = this.context.ledger.agents[agent.slot] === agent && mayKeepOn(agent, taker.client);
+    if (!isUsable || !taker.mayStartTurn(nowMs) || !this.#takesTurns(taker.client)) return undefined;
+    const turn = new Turn(agent, taker, taker.reasonFor(agent, nowMs));
     const present = this.#turns.get(agent);
-    const isAboveShare = this.#isAboveShare(taker);
-    const turn = new Turn(agent, taker, reason, isAboveShare);
-    if (present !== undefined && !turn.supersedes(present)) return;
-    const guess = reason === 'guess' ? undefined : [...turns].find((turn) => turn.reason === 'guess');
-    const hasRoom = (others: readonly Turn[]) =>
-      others.length < taker.width && (!isAboveShare || this.#mayExceedShare(taker, agent, reason, others));
-    const others = [...turns].filter((turn) => turn !== present);
-    const replaced = hasRoom(others) ? undefined : (guess ?? stalled);
-    if (!hasRoom(others.filter((turn) => turn !== replaced))) return;
-    const wanted = this.#wantedOn(agent, taker, reason, isAboveShare);
-    if (wanted.isEmpty || !this.#mayTake(turn)) return;
+    if (present !== undefined && !supersedes(turn, present)) return undefined;
+    const others = [...taker.turns].filter((other) => other !== present);
+    const mayTakeExtra = nowMs >= this.#extraAtMs(taker.tenant, nowMs);
+    const fitsWithout = (ended?: Turn) =>
+      taker.mayHave(
+        turn,
+        others.filter((other) => other !== ended),
+        mayTakeExtra,
+        nowMs,
+      );
+    const guess = turn.reason === 'guess' ? undefined : others.find(({ reason }) => reason === 'guess');
+    const replaced = fitsWithout() ? undefined : (guess ?? stalled);
+    if (!fitsWithout(replaced)) return undefined;
+    turn.wanted = taker.sizeOf(turn);
+    if (turn.wanted.isEmpty || !this.#mayTake(turn)) return undefined;
     if (replaced !== undefined) {
       taker.triedAtMs.delete(replaced.agent);
       this.#end(replaced);
     }
     if (present?.taker === taker) this.drop(present);
     else if (present !== undefined) this.#end(present);
-    this.#start(turn, wanted);
+    this.#start(turn);
     return turn;
-  }
-
-  /** Each agent is collected whole once after a loss, and one agent after other evidence. */
-  #reasonFor(taker: Taker, agent: AgentState): Reason {
-    const isUntried = (taker.triedAtMs.get(agent) ?? Number.NEGATIVE_INFINITY) < taker.lostAtMs;
-    const hasEnded = this.#endedOn.get(agent) === taker;
-    const isLacking = taker.tenant.losses.unplaced.size > 0 || this.#hasPlace(taker, agent);
-    if (isLacking && (isUntried || hasEnded)) return 'loss';
-    return this.#hasEvidence(taker) ? 'evidence' : 'guess';
-  }
-
-  #hasEvidence(taker: Taker): boolean {
-    return this.#nowMs - taker.evidenceAtMs < EXTRA_AFTER_MS;
-  }
-
-  /** Above its fair share, a framework may enlarge its places, and has a turn for each other lost task or its extra one. */
-  #mayExceedShare(taker: Taker, agent: AgentState, reason: Reason, others: readonly Turn[]): boolean {
-    const { tenant } = taker;
-    const nowMs = this.#nowMs;
-    if (reason === 'loss' && this.#hasPlace(taker, agent)) return tenant.mayReplace(nowMs);
-    const elsewhere = others.filter((turn) => !this.#hasPlace(taker, turn.agent)).length;
-    if (elsewhere < tenant.losses.unplaced.size) return true;
-    const isEarly = nowMs - (this.#waitingSinceMs ?? nowMs) < EXTRA_AFTER_MS;
-    return others.length === 0 && !isEarly && nowMs >= tenant.nextExtraAtMs;
   }
 
   /** Asks whether a new turn may take its agent, and records for how long claims have refused that. */
@@ -346,32 +237,29 @@ export class Turns {
     const hold = this.context.claims.holds.get(agent);
     if (hold === undefined) return true;
     const nowMs = this.#nowMs;
-    const startingGangs = this.#startingGangs.getOrInsertComputed(taker, () => new Map());
+    const startingGangs = getOrInsert(this.#startingGangs, taker, () => new Map());
     const request = { nowMs, refusedMs: nowMs - (taker.refusedSinceMs ?? nowMs), startingGangs };
-    const bid: KeepBid = { client, tenant, kind, isAboveShare, isDoubtful, request };
-    const { name, winner } = decide(bid, hold);
+    const { name, winner } = decide({ client, tenant, kind, isAboveShare, isDoubtful, request }, hold);
     if (name === 'about-to-start') taker.refusedSinceMs ??= nowMs;
     return winner === 'challenger';
   }
 
-  #start(turn: Turn, wanted: Resources): void {
-    const { agent, taker } = turn;
-    turn.wanted = wanted;
-    taker.refusedSinceMs = undefined;
-    if (turn.reason !== 'guess') taker.evidenceAtMs = Number.NEGATIVE_INFINITY;
+  #start(turn: Turn): void {
+    const { agent, taker, wanted } = turn;
+    taker.onTurnStarted(turn);
     this.#begin(turn);
-    taker.turns.add(turn);
     this.#turns.set(agent, turn);
     this.keeps.add(turn);
     const held = this.context.claims.holds.get(agent)?.held ?? Resources.empty;
     const notOffered = Resources.sum([agent.available, agent.kept, held]);
-    if (!notOffered.contains(intersect(wanted, unusedOn(agent)))) this.context.setAside.rescind(agent);
+    if (!notOffered.contains(intersect(wanted, agent.unused))) this.context.setAside.rescind(agent);
   }
 
+  /** Starts the turn's time, or starts it again. */
   #begin(turn: Turn): void {
     const nowMs = this.#nowMs;
     turn.sinceMs = nowMs;
-    turn.isDoubtful = turn.tenant.losses.isDoubtful;
+    turn.isDoubtful = turn.reason === 'loss' && turn.tenant.losses.isDoubtful;
     turn.lastsUntilMs = nowMs + ANSWER_MS.held;
     turn.drainedAtMs = nowMs + this.batch.drainMsOf(turn.agent, nowMs);
     turn.completeAtMs = undefined;
@@ -379,88 +267,35 @@ export class Turns {
     turn.taker.triedAtMs.set(turn.agent, nowMs);
   }
 
-  // Sizes and agents.
-
-  /**
-   * A guess takes what the framework lacks for its fair share, beside its other turns. Like an offer under DRF, it has
-   * room for a whole task even if that exceeds the share.
-   */
-  #wantedOn(agent: AgentState, { client, fairShare, tenant, turns }: Taker, reason: Reason, isAboveShare: boolean) {
-    if (reason !== 'guess') return agent.total.filter((entry) => !entry.kind.shared && isClaimable(client, entry));
-    const { totals } = this.context.ledger;
-    const taken = Resources.sum(Array.from(turns, ({ wanted }) => wanted));
-    const lacking = STANDARD_SCALARS.map((name, index) => {
-      const used = tenant.used.get(index) + tenant.vacated.get(index) + taken.scalarMilli(name);
-      return isAboveShare ? 0 : Math.max(0, Math.floor(fairShare * totals.all.get(index)) - used);
-    });
-    const amounts = lacking.map((milli, index) => Math.max(milli, tenant.largest.get(index)));
-    const [cpus] = turns.size === 0 || tenant.losses.hasOutage ? amounts : lacking;
-    if (cpus === 0) return Resources.empty;
-    const ports = new Piece(scalars(['ports'], [PORTS * 1000]), client).take(unusedOn(agent), 1);
-    return new Piece(scalars(STANDARD_SCALARS, amounts), client).take(agent.total, 1).add(ports);
-  }
-
-  /** Returns the size of the earliest lost task without a place, or else that of the largest task. */
-  #neededSize({ tenant }: Taker): Resources {
-    const [loss] = tenant.losses.unplaced;
-    return loss?.resources.isEmpty === false ? loss.resources : largestOf(tenant);
-  }
-
-  /** Prefers the agents that have room for the needed task, then the least recently tried, then those with most room. */
-  #sort(taker: Taker, candidates: readonly AgentState[]): readonly AgentState[] {
-    const size = this.#neededSize(taker);
-    return candidates
-      .map((agent) => ({
-        agent,
-        fits: Number(this.batch.hasRoomFor(agent, size)),
-        triedAtMs: taker.triedAtMs.get(agent) ?? -1,
-        cpus: this.batch.roomOn(agent, 0),
-      }))
-      .sort((a, b) => b.fits - a.fits || a.triedAtMs - b.triedAtMs || b.cpus - a.cpus)
-      .map(({ agent }) => agent);
-  }
-
   // Lookups.
 
-  #takerOf(client: FrameworkRoleClient): Taker {
-    let taker = this.#takers.get(client);
-    if (taker === undefined) {
-      taker = new Taker(client, this.tenants.of(client.frameworkId, client.role.path));
-      taker.fairShare = new FairShares().ofClient(client);
-      this.#takers.set(client, taker);
-    }
-    return taker;
+  /** Returns from when the tenant may have its extra task. */
+  #extraAtMs(tenant: Tenant, nowMs: number): number {
+    return Math.max(tenant.nextExtraAtMs, (this.#waitingSinceMs ?? nowMs) + EXTRA_AFTER_MS);
   }
 
   #takesTurns(client: FrameworkRoleClient): boolean {
-    return client.active && !client.isBuiltInScheduler && !this.context.claims.hasClaims(client);
+    if (!this.keeps.isEnforced || !client.active) return false;
+    return !client.isBuiltInScheduler && !this.context.claims.hasClaims(client);
   }
 
-  /** A framework whose guarantee has room for another task counts as below its share. Offers do not meet a guarantee. */
-  #isAboveShare({ client, fairShare, tenant }: Taker): boolean {
-    if (tenant.share < fairShare - EPSILON) return false;
-    const { ledger } = this.context;
-    return ledger.tree.quota.isEmpty || !isWithinGuarantee(ledger, client.role, largestOf(tenant));
+  #takerOf(client: FrameworkRoleClient): Taker {
+    return getOrInsert(this.#takers, client, () => this.#createTaker(client));
   }
 
-  #hasPlace({ tenant }: Taker, agent: AgentState): boolean {
-    const keeps = this.keeps.byAgent.get(agent) ?? [];
-    return tenant.losses.placed.size > 0 && keeps.some((keep) => keep.kind === 'place' && keep.tenant === tenant);
-  }
-
-  get #maxWidth(): number {
-    return Math.ceil(this.context.ledger.agentOfId.size * TURNS_FOR_LOSSES.partOfAgents);
+  #createTaker(client: FrameworkRoleClient): Taker {
+    const tenant = this.tenants.of(client.frameworkId, client.role.path);
+    const taker = new Taker(client, tenant, this.context.ledger, this.keeps, this.batch);
+    taker.fairShare = new FairShares().ofClient(client);
+    return taker;
   }
 }
 
-function unusedOn({ allocated, total }: AgentState): Resources {
-  return total.subtract(allocated.unallocated());
+/** Whether the turn's lost task has been replaced elsewhere. */
+function isObsolete({ agent, reason, taker }: Turn): boolean {
+  return reason === 'loss' && !taker.lacksTaskFor(agent);
 }
 
-function largestOf({ largest }: Tenant): Resources {
-  return scalars(STANDARD_SCALARS, largest.values);
-}
-
-function scalars(names: readonly string[], milli: ArrayLike<number>): Resources {
-  return Resources.of(names.map((name, i) => ({ name, type: 'SCALAR', scalar: { value: fromMilli(milli[i] ?? 0) } })));
+function hasEnough({ secured, taker }: Turn): boolean {
+  return secured.scalarMilli('cpus') >= taker.neededSize.scalarMilli('cpus');
 }

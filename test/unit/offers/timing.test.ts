@@ -17,9 +17,9 @@ import {
   REVIEW_MS,
   SHARING_RUN_MS,
   STALLED_AFTER_MS,
-  TURNS_FOR_LOSSES,
   UNWANTED_AFTER_MS,
   USUAL_FINISH,
+  WHOLE_TURNS,
 } from '../../../src/offers/timing.js';
 
 const DEFAULT_FILTER_MS = DEFAULT_REFUSE_SECONDS * 1000;
@@ -85,7 +85,7 @@ describe('the times of places and losses', () => {
   });
 
   it('allow a turn for each presumed loss in any cluster', () => {
-    expect(PRESUMED_LOSSES).toBeLessThanOrEqual(TURNS_FOR_LOSSES.min);
+    expect(PRESUMED_LOSSES).toBeLessThanOrEqual(WHOLE_TURNS.min);
   });
 
   it('remember enough finished tasks to recognize a usual one', () => {

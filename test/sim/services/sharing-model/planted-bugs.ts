@@ -9,27 +9,33 @@ interface SharingBug extends SourceChange {
   readonly invariant: Invariant;
   /** A seed that finds it, from which the search starts. */
   readonly seed: number;
+  /** True if the seeds are those of `demandScenarioOf`. */
+  readonly needsDemand?: true;
   readonly scenarios?: readonly Scenario[];
 }
 
 export const SHARING_BUGS: readonly SharingBug[] = [
   {
     name: 'a failed task has no place',
-    ...{ file: 'offers/sharing/sharing.ts', from: "outcome === 'failed'", to: 'false' },
+    ...{
+      file: 'offers/sharing/sharing.ts',
+      from: 'KEEP_MS[outcome]',
+      to: "(outcome === 'failed' ? -1 : KEEP_MS.killed)",
+    },
     invariant: 'replacement',
     seed: 1,
     scenarios: [REPORTED.marathonBesideGang, REPORTED.appBesideGang],
   },
   {
     name: 'a task that its framework has killed has no place',
-    ...{ file: 'offers/sharing/sharing.ts', from: "outcome === 'killed'", to: 'false' },
+    ...{ file: 'offers/sharing/sharing.ts', from: "outcome === 'killed' && this.#isBatchWaiting", to: 'false' },
     invariant: 'update',
     seed: 3,
     scenarios: [REPORTED.auroraBesideGang],
   },
   {
     name: 'no framework gets a turn',
-    ...{ file: 'offers/sharing/turns.ts', from: 'nowMs < taker.restsUntilMs', to: 'true' },
+    ...{ file: 'offers/sharing/taker.ts', from: 'nowMs >= this.restsUntilMs', to: 'false' },
     invariant: 'fair share',
     seed: 13,
     scenarios: [REPORTED.marathonBesideArray, REPORTED.auroraBesideArray],
@@ -42,13 +48,13 @@ export const SHARING_BUGS: readonly SharingBug[] = [
   },
   {
     name: 'no framework gets an extra task',
-    ...{ file: 'offers/sharing/turns.ts', from: 'tenant.mayTakeExtra(nowMs)', to: 'false' },
+    ...{ file: 'offers/sharing/turns.ts', from: 'nowMs >= this.#extraAtMs(taker.tenant, nowMs)', to: 'false' },
     invariant: 'extra instance',
     seed: 56,
   },
   {
     name: 'a stream of turns postpones a gang',
-    ...{ file: 'offers/sharing/turns.ts', from: 'nowMs - taker.excludedSinceMs < windowMs + LAUNCH_MS', to: 'false' },
+    ...{ file: 'offers/precedence.ts', from: 'tenant.longestTaskMs + LAUNCH_MS', to: '0' },
     invariant: 'gang',
     seed: 37,
   },
@@ -64,7 +70,11 @@ export const SHARING_BUGS: readonly SharingBug[] = [
   },
   {
     name: 'the claims of an array overtake a gang forever',
-    ...{ file: 'offers/claims/claim.ts', from: 'other.arrivedAtMs - this.arrivedAtMs >= OVERTAKE_MS', to: 'false' },
+    ...{
+      file: 'offers/precedence.ts',
+      from: 'holder.arrivedAtMs - claim.arrivedAtMs >= CLAIM_OVERTAKE_MS',
+      to: 'false',
+    },
     invariant: 'gang',
     seed: 40_392,
   },
@@ -82,19 +92,27 @@ export const SHARING_BUGS: readonly SharingBug[] = [
   },
   {
     name: 'a stream of turns postpones an app',
-    ...{ file: 'offers/sharing/turns.ts', from: 'request.isLongRunning !== true', to: 'true' },
+    ...{
+      file: 'offers/precedence.ts',
+      from: '!claim.request.together && !isService(claim)',
+      to: '!claim.request.together',
+    },
     invariant: 'extra instance',
     seed: 40_311,
   },
   {
     name: 'a stream of turns starves an array',
-    ...{ file: 'offers/sharing/turns.ts', from: 'this.#yields(taker, hold)', to: 'false' },
+    ...{ file: 'offers/precedence.ts', from: 'claim.tenant.share < tenant.share - EPSILON', to: 'false' },
     invariant: 'idle resources',
     seed: 4071,
   },
   {
     name: 'a run borrows the place of an app',
-    ...{ file: 'offers/sharing/sharing.ts', from: 'isRun !== true', to: 'true' },
+    ...{
+      file: 'offers/sharing/sharing.ts',
+      from: 'isService !== true && isBuiltInFrameworkId(frameworkId)',
+      to: 'false',
+    },
     invariant: 'replacement',
     seed: 63_945,
   },
@@ -118,9 +136,48 @@ export const SHARING_BUGS: readonly SharingBug[] = [
   },
   {
     name: 'a new service blocks updates for an hour',
-    ...{ file: 'offers/sharing/tenant.ts', from: 'FORGIVEN_MS.min * 2 ** kept', to: 'Infinity' },
+    ...{ file: 'offers/sharing/tenant.ts', from: 'backoffMs(FORGIVEN_MS.min, FORGIVEN_MS.max, kept)', to: 'Infinity' },
     invariant: 'extra instance',
     seed: 897,
     scenarios: [REPORTED.marathonAboveShare],
+  },
+  {
+    name: 'a replacement cannot be larger than its predecessor',
+    ...{ file: 'offers/sharing/taker.ts', from: 'this.lacksTaskFor(agent)', to: 'false' },
+    invariant: 'growth',
+    seed: 1,
+    needsDemand: true,
+    scenarios: [REPORTED.largerUpdate],
+  },
+  {
+    name: 'a drained task is not replaced above the fair share',
+    ...{ file: 'offers/sharing/taker.ts', from: 'elsewhere.length < this.tenant.losses.unplaced.size', to: 'false' },
+    invariant: 'drain',
+    seed: 1,
+    needsDemand: true,
+    scenarios: [REPORTED.lastingDrain],
+  },
+  {
+    name: 'a service that exits with 0 is not lost',
+    ...{ file: 'offers/sharing/sharing.ts', from: 'isUnusual && !isGivenBack', to: 'false' },
+    invariant: 'exit',
+    seed: 1,
+    needsDemand: true,
+    scenarios: [REPORTED.exitsWithZero],
+  },
+  {
+    name: 'a rest lasts four times as long as its turn',
+    ...{ file: 'offers/sharing/taker.ts', from: 'isAboveShare ? nowMs - sinceMs : 0', to: '4 * (nowMs - sinceMs)' },
+    invariant: 'new job',
+    seed: 1,
+    needsDemand: true,
+    scenarios: [REPORTED.newJobDuringRest],
+  },
+  {
+    name: 'a framework gets a second offer beside that of its turn',
+    ...{ file: 'offers/allocator/allocation-run.ts', from: 'agent.keptFor?.includes(client) === true', to: 'false' },
+    invariant: 'growth',
+    seed: 1,
+    needsDemand: true,
   },
 ];

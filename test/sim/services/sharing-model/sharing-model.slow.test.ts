@@ -59,7 +59,8 @@ it.for(GENERATORS)(
 it.for(SHARING_BUGS)('finds that $name', { timeout: 900_000 }, async (bug, { annotate }) => {
   for (const scenario of bug.scenarios ?? []) expect(play(scenario, bug).failure).toBe(bug.invariant);
   // Some bugs are so rare that only their recorded seed finds them in time, and it does so with ordinary offers.
-  const withOrdinaryOffers = (seed: number) => ({ ...scenarioOf(seed), requestsOffers: false });
+  const generate = bug.needsDemand ? demandScenarioOf : scenarioOf;
+  const withOrdinaryOffers = (seed: number) => ({ ...generate(seed), requestsOffers: false });
   let { seed } = bug;
   while (play(withOrdinaryOffers(seed), bug).failure !== bug.invariant) {
     expect(++seed - bug.seed, 'the number of seeds that have missed the bug').toBeLessThan(MAX_SEEDS_FOR_BUG);
