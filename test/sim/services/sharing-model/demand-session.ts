@@ -26,6 +26,8 @@ const SECONDS = {
 };
 /** A turn waits for this multiple of a batch task's length. */
 const COLLECT_FACTOR = 1.25;
+/** The time limit of a batch task, as a multiple of its length. */
+const LIMIT_FACTOR = 4;
 
 interface Need {
   readonly invariant: Invariant;
@@ -85,7 +87,7 @@ export class DemandSession extends BaseSession {
     if (array === undefined) return;
     // Indexes must still wait when a service has released its resources.
     const maxActive = Math.floor(sumOf(this.lab.machines, ({ cpus }) => cpus) / array.cpus) + 2;
-    const limit = array.hasLimit ? 4 * array.seconds : undefined;
+    const limit = array.hasLimit ? LIMIT_FACTOR * array.seconds : undefined;
     this.submit('array', { ...array, limit, indexes: 100_000, maxActive, preemptible: arrangement === 'preemptible' });
   }
 
@@ -237,7 +239,9 @@ export class DemandSession extends BaseSession {
     const { array, owner } = this.scenario;
     // Beside long tasks, only the resources that the instance itself has released are promised.
     const batchSeconds = array === undefined || array.seconds >= HOUR ? 0 : array.seconds;
-    const collect = COLLECT_FACTOR * batchSeconds + SECONDS.toOffer;
+    // An app waits for the time limits of its own role's runs, because later runs may backfill until then.
+    const isBackfilled = owner === 'apps' && array?.hasLimit === true && array.role === this.scenario.role;
+    const collect = (isBackfilled ? LIMIT_FACTOR : COLLECT_FACTOR) * batchSeconds + SECONDS.toOffer;
     const turn = collect + (owner === 'aurora' ? SECONDS.heldTurn : SECONDS.declinedTurn);
     const rest = Math.max(SECONDS.rest, this.serviceCpus() >= this.#fairCpus - EPSILON ? turn : 0);
     const offeredAfter = (startsWithRest ? rest : 0) + wrongAgents * (turn + rest) + collect;

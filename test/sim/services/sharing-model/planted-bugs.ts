@@ -1,17 +1,23 @@
 /** Bugs that remove one rule of sharing each, with the outages and the seeds that show them. */
 import type { SourceChange } from '../../../harness/planted.js';
 import { REPORTED } from './reported.js';
-import type { Scenario } from './scenario.js';
+import { type Scenario, scenarioOf } from './scenario.js';
 import type { Invariant } from './session.js';
 
 interface SharingBug extends SourceChange {
   readonly name: string;
   readonly invariant: Invariant;
-  /** A seed that finds it, from which the search starts. */
-  readonly seed: number;
+  /** A seed that finds it, from which the search starts. Undefined if such seeds are too rare. */
+  readonly seed?: number;
   /** True if the seeds are those of `demandScenarioOf`. */
   readonly needsDemand?: true;
   readonly scenarios?: readonly Scenario[];
+}
+
+/** Returns a seed's scenario with ordinary offers and some changes, which begins with a wait. */
+function variantOf(seed: number, seconds: number, changes: Partial<ReturnType<typeof scenarioOf>>): Scenario {
+  const scenario = { ...scenarioOf(seed), requestsOffers: false, ...changes };
+  return { ...scenario, steps: [{ do: 'wait', seconds }, ...scenario.steps] };
 }
 
 export const SHARING_BUGS: readonly SharingBug[] = [
@@ -23,7 +29,7 @@ export const SHARING_BUGS: readonly SharingBug[] = [
       to: "(outcome === 'failed' ? -1 : KEEP_MS.killed)",
     },
     invariant: 'replacement',
-    seed: 1,
+    seed: 11,
     scenarios: [REPORTED.marathonBesideGang, REPORTED.appBesideGang],
   },
   {
@@ -114,7 +120,13 @@ export const SHARING_BUGS: readonly SharingBug[] = [
       to: 'false',
     },
     invariant: 'replacement',
-    seed: 63_945,
+    scenarios: [
+      variantOf(63_945, 90, {
+        seed: 33,
+        toil: { role: '*', cpus: 0.5, seconds: 90 },
+        steps: [{ do: 'exit', service: 's0', backoff: 20 }],
+      }),
+    ],
   },
   {
     name: 'a place and a turn on one agent are offered separately',
@@ -126,13 +138,13 @@ export const SHARING_BUGS: readonly SharingBug[] = [
     name: 'backfill postpones a gang that also waits for another framework',
     ...{ file: 'services/placement/backfill/timeline.ts', from: '!this.#leavesUnknownNeed(step, need)', to: 'false' },
     invariant: 'gang',
-    seed: 102_622,
+    scenarios: [variantOf(102_622, 7, { seed: 34 })],
   },
   {
     name: 'backfill counts on the end of services',
     ...{ file: 'services/placement/backfill/timeline.ts', from: 'use.mayBeService ? 0 : 1', to: '1' },
     invariant: 'gang',
-    seed: 121_491,
+    scenarios: [variantOf(121_491, 45, { seed: 7, owner: 'aurora' })],
   },
   {
     name: 'a new service blocks updates for an hour',
@@ -145,7 +157,7 @@ export const SHARING_BUGS: readonly SharingBug[] = [
     name: 'a replacement cannot be larger than its predecessor',
     ...{ file: 'offers/sharing/taker.ts', from: 'this.lacksTaskFor(agent)', to: 'false' },
     invariant: 'growth',
-    seed: 1,
+    seed: 35,
     needsDemand: true,
     scenarios: [REPORTED.largerUpdate],
   },
@@ -153,15 +165,13 @@ export const SHARING_BUGS: readonly SharingBug[] = [
     name: 'a drained task is not replaced above the fair share',
     ...{ file: 'offers/sharing/taker.ts', from: 'elsewhere.length < this.tenant.losses.unplaced.size', to: 'false' },
     invariant: 'drain',
-    seed: 1,
-    needsDemand: true,
     scenarios: [REPORTED.lastingDrain],
   },
   {
     name: 'a service that exits with 0 is not lost',
     ...{ file: 'offers/sharing/sharing.ts', from: 'isUnusual && !isGivenBack', to: 'false' },
     invariant: 'exit',
-    seed: 1,
+    seed: 23,
     needsDemand: true,
     scenarios: [REPORTED.exitsWithZero],
   },
@@ -169,15 +179,12 @@ export const SHARING_BUGS: readonly SharingBug[] = [
     name: 'a rest lasts four times as long as its turn',
     ...{ file: 'offers/sharing/taker.ts', from: 'isAboveShare ? nowMs - sinceMs : 0', to: '4 * (nowMs - sinceMs)' },
     invariant: 'new job',
-    seed: 1,
-    needsDemand: true,
     scenarios: [REPORTED.newJobDuringRest],
   },
   {
     name: 'a framework gets a second offer beside that of its turn',
     ...{ file: 'offers/allocator/allocation-run.ts', from: 'agent.keptFor?.includes(client) === true', to: 'false' },
-    invariant: 'growth',
-    seed: 1,
-    needsDemand: true,
+    invariant: 'single offer',
+    scenarios: [REPORTED.secondOffer],
   },
 ];

@@ -57,7 +57,14 @@ it.for(GENERATORS)(
 );
 
 it.for(SHARING_BUGS)('finds that $name', { timeout: 900_000 }, async (bug, { annotate }) => {
-  for (const scenario of bug.scenarios ?? []) expect(play(scenario, bug).failure).toBe(bug.invariant);
+  for (const scenario of bug.scenarios ?? []) {
+    expect(play(scenario, bug).failure).toBe(bug.invariant);
+    expect(play(scenario).message).toBeUndefined();
+  }
+  if (bug.seed === undefined) {
+    expect(bug.scenarios?.length).toBeGreaterThan(0);
+    return;
+  }
   // Some bugs are so rare that only their recorded seed finds them in time, and it does so with ordinary offers.
   const generate = bug.needsDemand ? demandScenarioOf : scenarioOf;
   const withOrdinaryOffers = (seed: number) => ({ ...generate(seed), requestsOffers: false });
