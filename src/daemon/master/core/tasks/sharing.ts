@@ -63,5 +63,7 @@ function outcomeOf({ state }: Context, task: TaskRecord): TaskOutcome {
     if (isCliLaunchFramework(state.frameworks.get(task.frameworkId)?.info.labels)) return 'finished';
     if (task.lastStatus?.reason === 'REASON_MAX_COMPLETION_TIME_REACHED') return 'finished';
   }
-  return killedByFramework.has(task) ? 'killed' : 'failed';
+  if (killedByFramework.has(task)) return 'killed';
+  // The allocator still lists an agent that is being removed as active.
+  return task.lastStatus?.reason?.startsWith('REASON_AGENT_REMOVED') === true ? 'removed' : 'failed';
 }
