@@ -25,7 +25,7 @@ const PREFERENCE = {
   planned: 1,
   chosenAndFree: 2,
   free: 3,
-  /** The piece fits now, but a later claim of the same client holds the agent, or it has a maintenance window. */
+  /** The piece fits now, but a claim that gives way holds the agent, or it has a maintenance window. */
   lastFree: 4,
   chosen: 5,
   busy: 6,
@@ -173,6 +173,9 @@ export class AgentSearch {
     const isOverdue = !isFree && overdueAgents.has(agent);
     if (hold !== undefined && hold.claim !== this.claim) {
       if (isOverdue) return PREFERENCE.overdue;
+      // Nothing is preempted for a piece that fits here, so a guaranteed service must not wait on another agent.
+      if (isFree && request.isLongRunning === true && this.claim.rank.isGuaranteed && !isPlanned)
+        return PREFERENCE.lastFree;
       if (hold.claim.client !== this.claim.client || !(isPlanned || isFree)) return PREFERENCE.ofOtherClaim;
       return isPlanned ? PREFERENCE.planned : PREFERENCE.lastFree;
     }

@@ -135,6 +135,21 @@ export const REPORTED = {
   },
   /** Beside preemptible tasks of an hour, a guarantee replaces drained instances. */
   drainBesidePreemptibleTasks: { ...drainBesideLongTasks, arrangement: 'preemptible' as const, spareGuaranteedCpus: 0 },
+  /** A drained app waits on a busy agent and preempts nothing, because it fits into what the array's claim holds. */
+  drainedAppBesideHeldRoom: {
+    ...drainBesideLongTasks,
+    seed: 798,
+    owner: 'apps',
+    requestsOffers: true,
+    services: [service('s0', 1.4, 2), service('s1', 0.5)],
+    array: { ...drainBesideLongTasks.array, cpus: 2 },
+    steps: [
+      { do: 'wait', seconds: 45 },
+      { do: 'drain', service: 's0' },
+    ],
+    arrangement: 'preemptible' as const,
+    spareGuaranteedCpus: 0,
+  },
   /** Beside tasks of an hour, drained instances move to another reserved agent. */
   drainWithReservedAgents: { ...drainBesideLongTasks, arrangement: 'reserved' as const },
 } satisfies Record<string, Scenario>;
