@@ -52,6 +52,13 @@ export const PRESUMED_LOSSES = 3;
  * in all. Those are among the last `remembered`, finished within `withinMs`, and ran at least one `ratio`th as long.
  */
 export const USUAL_FINISH = { belowMs: 5000, count: 8, remembered: 32, withinMs: 86_400_000, ratio: 4 };
+/**
+ * The ages between which the master makes room for a displaced task, and the interval of its checks. It acts before
+ * `RECALL_AFTER_MS`, so that a recall counts its victims, and stops when the place of a failed task would have expired.
+ */
+export const DISPLACED = { afterMs: 3000, untilMs: KEEP_MS.failed, checkMs: 1000 };
+/** How long a turn stays pinned after the last check that has needed its agent. */
+export const PIN_MS = 10_000;
 
 // Turns.
 

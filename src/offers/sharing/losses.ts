@@ -41,8 +41,10 @@ export class Losses {
    * Counts a new task as the replacement of a lost one, and returns whether there was one. `placed` is the loss whose
    * place the task uses. A turn on another agent is not for a task whose place is still kept, which could start as well.
    */
-  replace(placed: Loss | undefined, isInTurn: boolean): boolean {
+  replace(placed: Loss | undefined, isInTurn: boolean, name: string): boolean {
     if (placed !== undefined && this.placed.delete(placed)) return true;
+    for (const loss of this.unplaced)
+      if (loss.name === name && loss.cause !== 'unknown') return this.unplaced.delete(loss);
     for (const loss of this.unplaced) if (isInTurn || loss.cause !== 'unknown') return this.unplaced.delete(loss);
     const [oldest] = isInTurn ? [] : this.placed;
     return oldest !== undefined && this.placed.delete(oldest);

@@ -1,11 +1,13 @@
 /** Applies the rules of places.ts and turns.ts while batch work waits, and does not affect offers otherwise. */
 
+import { getOrInsert } from '../../base/get-or-insert.js';
 import { isBuiltInFrameworkId } from '../../wire/app-reservations.js';
 import type { AgentState, FrameworkRoleClient } from '../allocator/allocator-state.js';
 import { addScalars } from '../allocator/quantities.js';
 import { Resources } from '../resources/resources.js';
 import { HOLD_TIMEOUT, KEEP_MS, PRESUMED_LOSSES, REVIEW_MS } from '../timing.js';
 import { BatchAgents } from './batch-agents.js';
+import { Displaced } from './displaced.js';
 import { type Keep, type KeepContext, Keeps } from './keeps.js';
 import type { Loss } from './losses.js';
 import { Places } from './places.js';
@@ -19,6 +21,7 @@ export class Sharing implements AllocatorSharing {
   readonly #turns: Turns;
   readonly #batch: BatchAgents;
   readonly #withRuns = new Set<FrameworkRoleClient>();
+  readonly #displaced = new Map<FrameworkRoleClient, Displaced>();
   #reviewedAtMs = Number.NEGATIVE_INFINITY;
   /** False if the last review has found no framework that could get a turn, and there has been no run since. */
   #mayNeedTurns = false;
@@ -46,6 +49,20 @@ export class Sharing implements AllocatorSharing {
     if (this.context.claims.hasClaims()) return true;
     for (const { active } of this.#withRuns) if (active) return true;
     return false;
+  }
+
+  get hasDisplaced(): boolean {
+    return this.#displaced.size > 0;
+  }
+
+  listDisplaced(nowMs: number): readonly Displaced[] {
+    for (const [client, displaced] of this.#displaced) if (!displaced.prune(nowMs)) this.#displaced.delete(client);
+    return [...this.#displaced.values()];
+  }
+
+  isPinned(agentId: string): boolean {
+    const agent = this.#displaced.size === 0 ? undefined : this.context.ledger.agentOfId.get(agentId);
+    return agent !== undefined && this.#turns.isPinned(agent);
   }
 
   findOffersWith(lookup: OfferLookup): void {
@@ -123,7 +140,7 @@ export class Sharing implements AllocatorSharing {
     const agent = this.keeps.byAgent.size === 0 ? undefined : this.context.ledger.agentOfId.get(task.agentId);
     const placed = agent && this.#places.onTaskAdded(agent, tenant, task);
     const turn = agent && this.#turns.onTaskAdded(agent, tenant);
-    const isReplacement = tenant.losses.replace(placed, turn !== undefined);
+    const isReplacement = tenant.losses.replace(placed, turn !== undefined, task.name);
     if (turn?.isAboveShare === true && !isReplacement) tenant.takeExtra(task.isService ? 'service' : 'other', nowMs);
   }
 
@@ -173,6 +190,9 @@ export class Sharing implements AllocatorSharing {
     tenant.losses.forgetOld(this.#nowMs);
     tenant.lose(loss, this.#nowMs);
     this.#turns.onLoss(client, this.#nowMs);
+    if (loss.cause !== 'removed' || client.isBuiltInScheduler) return;
+    const create = () => new Displaced(this.context, this.keeps, this.#turns, client, tenant);
+    getOrInsert(this.#displaced, client, create).add(loss);
   }
 
   // Events in the allocator.
@@ -191,6 +211,7 @@ export class Sharing implements AllocatorSharing {
   onRolesChanged(frameworkId: string, roles: ReadonlySet<string> | undefined): void {
     const isGone = (client: FrameworkRoleClient) => client.frameworkId === frameworkId && !roles?.has(client.role.path);
     for (const client of this.#withRuns) if (isGone(client)) this.#withRuns.delete(client);
+    for (const client of this.#displaced.keys()) if (isGone(client)) this.#displaced.delete(client);
     for (const keeps of this.keeps.byAgent.values())
       for (const keep of keeps) if (isGone(keep.client)) this.#drop(keep);
     if (roles === undefined) this.tenants.remove(frameworkId);
@@ -217,7 +238,7 @@ export class Sharing implements AllocatorSharing {
 
   /** Holds what is kept. Call this before each slice of claims or of a run. Returns whether that may have changed. */
   fill(nowMs: number): boolean {
-    this.keeps.enforce(this.#isBatchWaiting);
+    this.keeps.enforce(this.#isBatchWaiting || this.#turns.hasPinned);
     this.#nowMs = nowMs;
     this.#turns.respond(nowMs);
     if (nowMs - this.#reviewedAtMs < REVIEW_MS) this.#mayNeedTurns ||= nowMs > this.#reviewedAtMs;

@@ -25,6 +25,8 @@ export class Turn extends Keep {
   endsAtMs = Number.POSITIVE_INFINITY;
   /** The earliest end, because the framework may not be ready yet or may have a filter. */
   lastsUntilMs = 0;
+  /** Until then, the turn collects room for displaced tasks, and neither expires nor moves. */
+  pinnedUntilMs = Number.NEGATIVE_INFINITY;
   /** Whether a task has ended on the agent during the turn, or has caused it. */
   hasProgress = false;
 

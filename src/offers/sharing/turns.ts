@@ -6,9 +6,9 @@ import { getOrInsert } from '../../base/get-or-insert.js';
 import type { AgentState, FrameworkRoleClient } from '../allocator/allocator-state.js';
 import { FairShares } from '../allocator/fair-share.js';
 import type { Claim } from '../claims/claim.js';
-import { decide, supersedes, wins } from '../precedence.js';
+import { decide, type KeepBid, supersedes, wins } from '../precedence.js';
 import { Resources } from '../resources/resources.js';
-import { ANSWER_MS, EXTRA_AFTER_MS, HOLD_TIMEOUT, KEEP_MS } from '../timing.js';
+import { ANSWER_MS, EXTRA_AFTER_MS, HOLD_TIMEOUT, KEEP_MS, PIN_MS } from '../timing.js';
 import type { BatchAgents } from './batch-agents.js';
 import { intersect, type Keep, type KeepContext, type Keeps, mayKeepOn } from './keeps.js';
 import { Taker, Turn } from './taker.js';
@@ -89,6 +89,50 @@ export class Turns {
     return { fairShare, isAboveShare, nextTurnInMs: turns.size > 0 ? undefined : nextAtMs - nowMs };
   }
 
+  // Turns for displaced tasks.
+
+  get hasPinned(): boolean {
+    return this.#turns.keys().some((agent) => this.isPinned(agent));
+  }
+
+  isPinned(agent: AgentState): boolean {
+    return this.#nowMs < (this.#turns.get(agent)?.pinnedUntilMs ?? Number.NEGATIVE_INFINITY);
+  }
+
+  listPinned(client: FrameworkRoleClient): readonly AgentState[] {
+    return Array.from(this.#takerOf(client).turns, ({ agent }) => agent).filter((agent) => this.isPinned(agent));
+  }
+
+  mayPin(client: FrameworkRoleClient, agent: AgentState): boolean {
+    const { tenant } = this.#takerOf(client);
+    const isTaken = this.isPinned(agent) && this.#turns.get(agent)?.client !== client;
+    const bid: KeepBid = { client, tenant, kind: 'replacement', isAboveShare: false, isDoubtful: false };
+    return (
+      !isTaken && this.needsTurns(client) && mayKeepOn(agent, client) && wins(bid, this.context.claims.holds.get(agent))
+    );
+  }
+
+  /** Starts or extends a turn, regardless of the client's rest and of its other turns. `mayPin` must hold. */
+  pin(client: FrameworkRoleClient, agent: AgentState, nowMs: number): Keep {
+    this.#nowMs = nowMs;
+    const taker = this.#takerOf(client);
+    let turn = this.#turns.get(agent);
+    if (turn?.taker !== taker || turn.kind !== 'replacement') {
+      if (turn?.taker === taker) this.drop(turn);
+      else if (turn !== undefined) this.#end(turn);
+      turn = new Turn(agent, taker, 'loss');
+      turn.wanted = taker.sizeOf(turn);
+      this.#start(turn);
+    }
+    turn.pinnedUntilMs = nowMs + PIN_MS;
+    turn.hasProgress = true;
+    return turn;
+  }
+
+  endUnpinned(client: FrameworkRoleClient): void {
+    for (const turn of this.#takerOf(client).turns) if (!this.isPinned(turn.agent)) this.#end(turn);
+  }
+
   // Decisions.
 
   /** Acts on the events since the last call, before a claim or a run can take the resources that they have freed. */
@@ -133,7 +177,7 @@ export class Turns {
     const { agent, reason, taker } = turn;
     taker.onTurnUsed(turn, this.#nowMs);
     const hasMore = reason === 'loss' && taker.lacksTaskFor(agent);
-    if (hasMore && this.batch.hasRoomFor(agent, taker.neededSize)) this.#begin(turn);
+    if (hasMore && (this.isPinned(agent) || this.batch.hasRoomFor(agent, taker.neededSize))) this.#begin(turn);
     else this.drop(turn);
     for (const other of taker.turns) if (isObsolete(other)) this.#end(other);
   }
@@ -173,7 +217,7 @@ export class Turns {
     if (turn.completeAtMs !== undefined && turn.offer !== undefined)
       turn.endsAtMs = Math.min(turn.completeAtMs + ANSWER_MS.max, nowMs + ANSWER_MS.held);
     this.keeps.touch(agent);
-    if (nowMs < Math.max(turn.endsAtMs, turn.lastsUntilMs)) return;
+    if (nowMs < Math.max(turn.endsAtMs, turn.lastsUntilMs) || this.isPinned(agent)) return;
     this.#end(turn);
     taker.onTurnUnused(turn, nowMs);
   }
@@ -208,7 +252,7 @@ export class Turns {
     const turn = new Turn(agent, taker, taker.reasonFor(agent, nowMs));
     const present = this.#turns.get(agent);
     if (present !== undefined && !supersedes(turn, present)) return undefined;
-    const others = [...taker.turns].filter((other) => other !== present);
+    const others = [...taker.turns].filter((other) => other !== present && !this.isPinned(other.agent));
     const mayTakeExtra = nowMs >= this.#extraAtMs(taker.tenant, nowMs);
     const fitsWithout = (ended?: Turn) =>
       taker.mayHave(
@@ -275,8 +319,12 @@ export class Turns {
   }
 
   #takesTurns(client: FrameworkRoleClient): boolean {
-    if (!this.keeps.isEnforced || !client.active) return false;
-    return !client.isBuiltInScheduler && !this.context.claims.hasClaims(client);
+    return this.keeps.isEnforced && this.needsTurns(client);
+  }
+
+  /** Whether the client wants offers, and has no claims to state its demand. */
+  needsTurns(client: FrameworkRoleClient): boolean {
+    return client.active && !client.isBuiltInScheduler && !this.context.claims.hasClaims(client);
   }
 
   #takerOf(client: FrameworkRoleClient): Taker {

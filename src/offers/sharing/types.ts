@@ -1,5 +1,6 @@
 /** The allocator's interface for the rules that apply while batch work waits (DESIGN.md, "Sharing with batch work"). */
 import type { Resources } from '../resources/resources.js';
+import type { Loss } from './losses.js';
 
 export interface SharedTask {
   readonly frameworkId: string;
@@ -54,7 +55,34 @@ export interface SharingState extends TurnState {
   }[];
 }
 
+/** The tasks of one framework and role that a drain or the loss of an agent has ended, and that are not replaced yet. */
+export interface DisplacedTasks {
+  readonly frameworkId: string;
+  readonly role: string;
+  readonly pinnedAgentIds: readonly string[];
+  /**
+   * The caller subtracts each preemption. Each task adds one, and so does each replacement, because it may have taken the
+   * room that was made for a larger task. There are never more than tasks.
+   */
+  preemptionsLeft: number;
+  /** Returns the tasks for which `isDue` holds, those with the most CPUs first. */
+  listDue(nowMs: number): readonly Loss[];
+  /** Whether the task has been missing for long enough, and its framework wants offers and has no claims. */
+  isDue(loss: Loss, nowMs: number): boolean;
+  /** Returns what a replacement needs, as the piece of a claim: any ports, and reserved or unreserved resources. */
+  sizeOf(loss: Loss): Resources;
+  /** Returns the names of what the agent would lack for `size` if tasks released `freed`. Places do not count as free. */
+  listLacking(agentId: string, size: Resources, freed: Resources): readonly string[];
+  /** Gives the framework a turn on the agent that lasts at least `PIN_MS`. Returns false if a limit keeps it below `size`. */
+  pin(agentId: string, size: Resources, nowMs: number): boolean;
+}
+
 export interface AllocatorSharing {
+  /** Whether `listDisplaced` may return anything. */
+  readonly hasDisplaced: boolean;
+  listDisplaced(nowMs: number): readonly DisplacedTasks[];
+  /** Whether a turn on the agent collects resources for displaced tasks. */
+  isPinned(agentId: string): boolean;
   /** Whether the caller must start another run within a second. That run needs no agents. */
   readonly needsRun: boolean;
   /** Sets how the allocator finds a framework's offer, which it rescinds before it makes another one from a keep. */
