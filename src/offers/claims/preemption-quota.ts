@@ -4,7 +4,7 @@ import { isQuotaResource } from '../allocator/eligibility.js';
 import { toMilli } from '../resources/resource-value.js';
 import { Resources } from '../resources/resources.js';
 import { isStrictSubroleOf, parentRole } from '../resources/roles.js';
-import type { ClaimRequest } from './types.js';
+import type { ClaimKey, ClaimRequest } from './types.js';
 
 interface RoleQuota extends Pick<RoleUsage, 'guarantee' | 'limit'> {
   /** Consumption by resource name, in thousandths. */
@@ -21,7 +21,7 @@ export class PreemptionQuota {
   readonly #spare: Map<string, number>;
   readonly #spareOrdinary: Map<string, number>;
 
-  constructor(allocator: Pick<Allocator, 'claims' | 'roles'>, claim: ClaimRequest) {
+  constructor(allocator: Pick<Allocator, 'claims' | 'roles'>, claim: ClaimKey & Pick<ClaimRequest, 'piece'>) {
     for (const { consumed, guarantee, lent, limit, name } of allocator.roles()) {
       if (name === claim.role || isStrictSubroleOf(claim.role, name))
         for (const resource of lent?.keys() ?? []) if (claim.piece.scalarMilli(resource) > 0) this.#lent.add(resource);
@@ -48,7 +48,7 @@ export class PreemptionQuota {
   }
 
   /** Counts pieces that another claim is about to launch, but only against the claimant: they are no surplus to preempt. */
-  chargeClaim({ piece, role }: ClaimRequest, pieces: number): void {
+  chargeClaim({ piece, role }: Pick<ClaimRequest, 'piece' | 'role'>, pieces: number): void {
     for (const { consumed } of this.#pathOf(role).filter((quota) => this.#claimant.includes(quota)))
       for (const { kind, milli } of piece.entries)
         consumed.set(kind.name, (consumed.get(kind.name) ?? 0) + pieces * milli);
@@ -68,10 +68,10 @@ export class PreemptionQuota {
   }
 
   /**
-   * Returns how many pieces are guaranteed against another role. The guarantee of a common ancestor favours neither. If
-   * `lacking` is given, a guarantee must name one of those resources.
+   * Returns how many pieces are guaranteed against another role, or at all. The guarantee of a common ancestor favours
+   * neither. If `lacking` is given, a guarantee must name one of those resources.
    */
-  piecesGuaranteedAgainst(role: string, lacking?: readonly string[]): number {
+  piecesGuaranteedAgainst(role: string | undefined, lacking?: readonly string[]): number {
     const common = this.#pathOf(role);
     const applies = ({ guarantee }: RoleQuota) => lacking?.some((name) => guarantee?.has(name)) ?? true;
     const own = this.#claimant.filter((quota) => !common.includes(quota) && applies(quota));

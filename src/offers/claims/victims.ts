@@ -6,7 +6,7 @@ import { groupBy } from '../../base/group-by.js';
 import type { Allocator } from '../allocator/allocator.js';
 import { Resources } from '../resources/resources.js';
 import { PreemptionQuota } from './preemption-quota.js';
-import type { AllocatorClaims, ClaimBlocker, ClaimRequest, ClaimStatus } from './types.js';
+import type { ClaimBlocker, ClaimRequest, ClaimStatus } from './types.js';
 
 /** A preemptible task, or all the tasks that must be killed together. */
 export interface Candidate {
@@ -23,6 +23,9 @@ export interface PreemptingClaim extends ClaimRequest {
   readonly priority: number;
 }
 
+/** The part of a claim that decides which tasks it may preempt. */
+export type Demand = Pick<PreemptingClaim, 'frameworkId' | 'role' | 'piece' | 'count' | 'together' | 'priority'>;
+
 export type MayPreempt = (role: string, priority: number) => boolean;
 
 export interface PreemptionCluster<C extends Candidate> {
@@ -30,10 +33,13 @@ export interface PreemptionCluster<C extends Candidate> {
   /** The role-tagged resources of earlier victims that are still running, by agent id. They count as free. */
   readonly terminating: ReadonlyMap<string, Resources>;
   readonly claims: Iterable<ClaimRequest>;
+  /** Whether the agent's room has been made for other work, which no plan may take. */
+  isTaken?(agentId: string): boolean;
   /** Returns the candidates. It may omit those that `mayPreempt` rejects, and yield undefined for a step without a result. */
   findCandidates(mayPreempt: MayPreempt): Iterable<C | undefined>;
 }
 
+type ListLacking = (agentId: string, freed: Resources) => readonly string[];
 type CountFitting = (agentId: string, freed: Resources) => number;
 
 /** Work that can be sliced. It yields after each agent or candidate that it examines. */
@@ -56,11 +62,14 @@ export function planPreemption<C extends Candidate>(
   claim: PreemptingClaim,
   cluster: PreemptionCluster<C>,
 ): readonly C[] {
-  const search = searchVictims(allocator, claim, cluster);
-  let step = search.next();
-  while (step.done !== true) step = search.next();
-  const plan = step.value;
+  const plan = runToEnd(searchVictims(allocator, claim, cluster));
   return plan !== undefined && allocator.claims.pin(claim, plan.pieces, plan.released) ? plan.victims : [];
+}
+
+export function runToEnd<Result>(work: Sliced<Result>): Result {
+  let step = work.next();
+  while (step.done !== true) step = work.next();
+  return step.value;
 }
 
 /**
@@ -77,7 +86,9 @@ export function* searchVictims<C extends Candidate>(
   if (status === undefined || !canBenefit(claim, status)) return undefined;
   const wanted = Math.min(status.remaining, claim.count);
   const countFitting: CountFitting = (agentId, freed) =>
-    claims.countFitting(claim, agentId, freed.add(cluster.terminating.get(agentId) ?? Resources.empty));
+    cluster.isTaken?.(agentId) === true
+      ? 0
+      : claims.countFitting(claim, agentId, freed.add(cluster.terminating.get(agentId) ?? Resources.empty));
   const isPlanValid = status.agents.every(({ agentId, pinned }) => countFitting(agentId, Resources.empty) >= pinned);
   if (isPlanValid && countPinned(status) >= wanted) return undefined;
 
@@ -86,7 +97,12 @@ export function* searchVictims<C extends Candidate>(
   quota.charge(terminating, -1);
   for (const other of findRelatedClaims(claim, cluster.claims))
     quota.chargeClaim(other, countPinned(claims.status(other)));
-  const attempts = yield* listAttempts(claims, { ...claim, count: wanted }, cluster, quota);
+  const attempts = yield* listAttempts(
+    (id, freed) => claims.listLacking(claim, id, freed),
+    { ...claim, count: wanted },
+    cluster,
+    quota,
+  );
   const selection = new Selection<C>(countFitting, quota);
   if (attempts.length > 0)
     yield* selection.addAgents([
@@ -106,6 +122,34 @@ export function* searchVictims<C extends Candidate>(
   return undefined;
 }
 
+/**
+ * Searches for an agent for one piece that has no claim. The piece must fit in its role's guarantee, in addition to what
+ * is `planned`. An agent that needs no further victims goes first. As with `searchVictims`, the result may be outdated.
+ */
+export function* searchAgent<C extends Candidate>(
+  allocator: Pick<Allocator, 'claims' | 'roles'>,
+  demand: Demand,
+  { listLacking, planned }: { readonly listLacking: ListLacking; readonly planned: Resources },
+  cluster: PreemptionCluster<C>,
+): Sliced<{ readonly agentId: string; readonly victims: readonly C[] } | undefined> {
+  const quota = new PreemptionQuota(allocator, demand);
+  quota.charge(Resources.sum(cluster.terminating.values()), -1);
+  quota.chargeClaim({ role: demand.role, piece: planned }, 1);
+  for (const other of cluster.claims) quota.chargeClaim(other, countPinned(allocator.claims.status(other)));
+  if (quota.piecesGuaranteedAgainst(undefined) === 0 || quota.piecesAllowed() === 0) return undefined;
+  const countFitting: CountFitting = (agentId, freed) =>
+    Number(listLacking(agentId, freed.add(cluster.terminating.get(agentId) ?? Resources.empty)).length === 0);
+  for (const agentId of cluster.agentIds) {
+    if (countFitting(agentId, Resources.empty) > 0) return { agentId, victims: [] };
+    yield;
+  }
+  const [attempt] = yield* listAttempts(listLacking, demand, cluster, quota);
+  if (attempt === undefined) return undefined;
+  const { pieces, victims } = yield* new Selection<C>(countFitting, quota).select(attempt, 1);
+  const [agentId] = pieces.keys();
+  return agentId === undefined ? undefined : { agentId, victims };
+}
+
 interface Attempt<C> {
   readonly candidates: readonly C[];
   readonly maxPieces: number;
@@ -115,12 +159,12 @@ interface Attempt<C> {
 
 /** A guarantee may cover only some of the pieces, so the candidates that may yield the most pieces are tried first. */
 function* listAttempts<C extends Candidate>(
-  claims: AllocatorClaims,
-  claim: PreemptingClaim,
+  listLacking: ListLacking,
+  claim: Demand,
   cluster: PreemptionCluster<C>,
   quota: PreemptionQuota,
 ): Sliced<readonly Attempt<C>[]> {
-  const lackingOn = (id: string) => claims.listLacking(claim, id, cluster.terminating.get(id) ?? Resources.empty);
+  const lackingOn = (id: string) => listLacking(id, cluster.terminating.get(id) ?? Resources.empty);
   const allowance = (role: string, priority: number, uses?: Candidate['uses']) => {
     if (role === claim.role) return priority < claim.priority ? claim.count : 0;
     const lacking = uses && [...uses.keys()].flatMap(lackingOn);

@@ -12,6 +12,7 @@ import { handleLinkClosed } from './agents/connection.js';
 import { completeDrains } from './agents/drain.js';
 import { handleAgentFrame } from './agents/frames.js';
 import { scheduleStuckCheck } from './agents/stuck-agents.js';
+import { scheduleDisplacedCheck } from './claims/displaced-tasks.js';
 import { setPreemptibleRoles } from './claims/preemption.js';
 import { scheduleRecall } from './claims/recall-loans.js';
 import { flushBatch } from './events/broadcast.js';
@@ -86,6 +87,7 @@ class MasterSteps implements MasterCore {
     this.#busySteps = events.length < BUSY_STEP_ALLOCATION_LIMIT.events ? 0 : this.#busySteps + 1;
     const hasOffers = allocateSlice(context, this.#busySteps);
     scheduleRecall(context);
+    scheduleDisplacedCheck(context);
     scheduleStuckCheck(context);
     for (const group of context.watchers.activeGroups) flushBatch(group);
     sendOperatorSnapshots(context);

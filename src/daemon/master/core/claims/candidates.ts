@@ -1,7 +1,7 @@
 /** Finds the tasks that a claim may preempt, and joins those that must be killed together. */
 import { groupBy } from '../../../../base/group-by.js';
 import { shuffle } from '../../../../base/random.js';
-import type { Candidate, MayPreempt, PreemptingClaim } from '../../../../offers/claims/victims.js';
+import type { Candidate, Demand, MayPreempt } from '../../../../offers/claims/victims.js';
 import { Resources } from '../../../../offers/resources/resources.js';
 import { VICTIM_SAMPLE } from '../limits.js';
 import type { ExecutorRecord } from '../model/agent-allocation.js';
@@ -15,10 +15,11 @@ export interface TaskCandidate extends Candidate {
 /** Yields the preemptible tasks of each agent that the claim may use. If they are many, it samples random agents. */
 export function* sampleTasks(
   context: Context,
-  claim: PreemptingClaim,
+  claim: Demand,
   mayPreempt: MayPreempt,
+  fitsWithout = (agentId: string, freed: Resources) => context.allocator.claims.countFitting(claim, agentId, freed) > 0,
 ): Iterable<readonly TaskRecord[]> {
-  const { allocator, random, state } = context;
+  const { random, state } = context;
   const classes = state.preemption.classes().filter(({ priority, role }) => mayPreempt(role, priority));
   const agentIds = new Set(classes.flatMap(({ tasks }) => [...tasks.keys()]));
   const minAgents = claim.together ? claim.count * VICTIM_SAMPLE.agentsPerPiece : 0;
@@ -27,7 +28,7 @@ export function* sampleTasks(
   for (const agentId of shuffle([...agentIds], random)) {
     if (sampled >= VICTIM_SAMPLE.tasks && agents >= minAgents) break;
     const agent = state.agents.get(agentId);
-    const isUsable = agent !== undefined && allocator.claims.countFitting(claim, agentId, agent.allocated()) > 0;
+    const isUsable = agent !== undefined && fitsWithout(agentId, agent.allocated());
     const found = isUsable ? classes.flatMap(({ tasks }) => [...(tasks.get(agentId) ?? [])]) : [];
     sampled += found.length;
     if (isUsable) agents++;

@@ -1,4 +1,5 @@
 /** Kills the victims of a claim, and tracks them until they have terminated. offers/claims/victims.ts selects them. */
+import type { ClaimRequest } from '../../../../offers/claims/types.js';
 import { planPreemption, searchVictims } from '../../../../offers/claims/victims.js';
 import type { Caller } from '../../../../security/caller.js';
 import { isBuiltInFrameworkId } from '../../../../wire/app-reservations.js';
@@ -76,7 +77,7 @@ export function* preemptForClaim(
           ),
       },
     );
-    for (const task of victims.flatMap(({ tasks }) => tasks)) preemptVictim(context, task, claim, caller);
+    for (const task of victims.flatMap(({ tasks }) => tasks)) preemptVictim(context, task, claim.request, caller);
     // The run holds the pinned agents, and rescinds their offers.
     context.allocation.requestNow(nowMs, '');
   }
@@ -84,21 +85,31 @@ export function* preemptForClaim(
     claim.nextSearchAtMs = nowMs + (examined + state.agents.size) * FAILED_SEARCH_BACKOFF_MS_PER_ITEM;
 }
 
-function mayPreemptNow({ now, state }: Context, claim: ClaimRecord): boolean {
-  // Agents that have not re-registered may have free resources, and tasks that count against quotas.
-  if (state.recoveredAgents.size > 0 || state.pendingReindexes > 0) return false;
-  return state.claims.has(claim) && now.monotonicMs >= claim.nextSearchAtMs;
+function mayPreemptNow(context: Context, claim: ClaimRecord): boolean {
+  const { now, state } = context;
+  return isClusterKnown(context) && state.claims.has(claim) && now.monotonicMs >= claim.nextSearchAtMs;
+}
+
+/** Agents that have not re-registered may have free resources, and tasks that count against quotas. */
+export function isClusterKnown({ state }: Context): boolean {
+  return state.recoveredAgents.size === 0 && state.pendingReindexes === 0;
 }
 
 /** Returns what a search must know about earlier preemptions. */
-function describePlans({ state }: Context) {
+export function describePlans({ allocator, state }: Context) {
   return {
     terminating: sumByAgent([...state.preemption.terminating.keys()]),
     claims: Array.from(state.claims, ({ request }) => request),
+    isTaken: (agentId: string) => allocator.sharing.isPinned(agentId),
   };
 }
 
-function preemptVictim(context: Context, task: TaskRecord, { message, request }: ClaimRecord, caller: Caller): void {
+export function preemptVictim(
+  context: Context,
+  task: TaskRecord,
+  request: Pick<ClaimRequest, 'frameworkId' | 'role' | 'name'>,
+  caller: Caller,
+): void {
   const info = context.state.frameworks.get(request.frameworkId)?.info;
   const framework = `framework ${info?.name.slice(0, 255)}`;
   // For the built-in scheduler, omit the framework name from the message: users know only its apps and jobs.
@@ -106,7 +117,7 @@ function preemptVictim(context: Context, task: TaskRecord, { message, request }:
     ? ['an app or job', '']
     : [framework, ` of ${framework}`];
   const owner = `${work} in role ${request.role}`;
-  const claimant = message.name ? `${message.name}${of} in role ${request.role}` : owner;
+  const claimant = request.name ? `${request.name}${of} in role ${request.role}` : owner;
   // The victim's team may not be allowed to view the work of another role.
   preemptTask(context, task, caller, claimant, task.resources.allocationRole === request.role ? claimant : owner);
 }

@@ -63,6 +63,7 @@ export class PreemptionIndex {
   /** The tasks for which their own framework has sent KILL. */
   readonly killedByFramework = new WeakSet<TaskRecord>();
   isRecallScheduled = false;
+  isDisplacedCheckScheduled = false;
   readonly #classes = new Map<string, PriorityClass>();
   readonly #classOf = new Map<TaskRecord, PriorityClass>();
   readonly #gangs = new TaskGroups();
