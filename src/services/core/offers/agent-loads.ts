@@ -6,7 +6,7 @@ import { getOrInsert } from '../../../base/get-or-insert.js';
 import { toMilli } from '../../../offers/resources/resource-value.js';
 import { isStrictSubroleOf } from '../../../offers/resources/roles.js';
 import { KEEP_MS } from '../../../offers/timing.js';
-import { hasGpus } from '../../placement/backfill/planner.js';
+import { hasGpus, type Vacancy } from '../../placement/backfill/planner.js';
 import { type Limit, RoleLimits } from '../../placement/backfill/role-limits.js';
 import { covers, Timeline, type Use } from '../../placement/backfill/timeline.js';
 import { buildTaskSize, SCALAR_NAMES } from '../../placement/capacity.js';
@@ -126,6 +126,13 @@ export class AgentLoads {
       if (uses.length === 0) this.#lost.delete(appId);
       else this.#lost.set(appId, { uses, missing: uses.length });
     }
+  }
+
+  /** Returns the places that still count for an app, whose next instances run in `role`. */
+  vacanciesOf(appId: string, role: string): readonly Vacancy[] | undefined {
+    const uses = this.#lost.get(appId)?.uses;
+    this.cost += uses?.length ?? 0;
+    return uses?.map(([agentId, profile]) => ({ agentId, amounts: profile.amounts, usesQuota: profile.role === role }));
   }
 
   /** Counts up to `max` instances that have not waited too long for a place, and sets a timer for the first to do so. */

@@ -249,6 +249,7 @@ export class RolePlan {
       claimed,
       uninterruptedMs,
       durationMs: slotDurationOf(isApp, limitMs),
+      vacancies: isApp === true ? this.loads.vacanciesOf(id, this.role) : undefined,
     };
   }
 

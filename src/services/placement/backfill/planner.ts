@@ -26,6 +26,14 @@ export interface Work extends Load {
   readonly uninterruptedMs?: number | undefined;
   /** True for a placeholder for the work beyond the planning depth. It gets no agents or start time. */
   readonly isBeyondDepth?: boolean | undefined;
+  /** The places that are kept for this app's waiting instances. The timelines count them as permanent uses. */
+  readonly vacancies?: readonly Vacancy[] | undefined;
+}
+
+export interface Vacancy extends Load {
+  readonly agentId: string;
+  /** False if the predecessor ran in another role. */
+  readonly usesQuota: boolean;
 }
 
 /** A period in which a slot holds agents while it waits for tasks without a time limit to end. */
@@ -100,6 +108,9 @@ interface Lane {
   /** The earliest start on this agent that the current search has found. */
   start: number;
 }
+
+/** A vacancy has no lane if the app cannot use its agent. */
+type FreedVacancy = Vacancy & { readonly lane: Lane | undefined };
 
 const NOWHERE: Place = { agents: [], start: Infinity };
 
@@ -300,7 +311,10 @@ class Attempt {
   run(before: readonly (Slot | undefined)[], kept: ReadonlySet<Slot | undefined>): readonly Slot[] {
     const { now } = this.input;
     for (const slot of kept) if (slot !== undefined) this.#reserve(slot.work, slot, 1);
-    return this.input.work.map((work, rank) => {
+    let free: FreedVacancy[] = [];
+    return this.input.work.map((work, rank, all) => {
+      // An app's vacancies are free only while its own instances, which are adjacent in the queue, are placed.
+      if (work.id !== all[rank - 1]?.id) free = this.#freeVacancies(work);
       const old = before[rank];
       const isKept = old !== undefined && kept.has(old);
       if (isKept) this.#reserve(old.work, old, -1);
@@ -310,8 +324,25 @@ class Attempt {
       const isDue = place.start <= now && (place !== old || this.#fitsFrom(old, now));
       this.#reserve(work, place, 1);
       const { agents, notBefore, start, waitWindow } = place;
+      const filled = free.findIndex(({ agentId }) => agentId === agents[0]?.id);
+      if (filled >= 0) this.#reserveVacancies(free.splice(filled, 1), start, 1);
+      if (work.id !== all[rank + 1]?.id) this.#reserveVacancies(free, Infinity, 1);
       return { work, rank, agents, start, notBefore, waitWindow, isDue, sweep };
     });
+  }
+
+  #freeVacancies({ agents, vacancies = [] }: Work): FreedVacancy[] {
+    const freed = vacancies.map((one) => ({ ...one, lane: this.#lanesOf(findIn(agents, [one.agentId]))[0] }));
+    this.#reserveVacancies(freed, Infinity, -1);
+    return freed;
+  }
+
+  #reserveVacancies(vacancies: readonly FreedVacancy[], end: number, count: number): void {
+    const { now } = this.input;
+    for (const { amounts, lane, usesQuota } of vacancies) {
+      lane?.timeline.reserve({ amounts }, now, end, count);
+      if (usesQuota) this.#limits.reserve({ amounts, nodes: 1 }, now, end, count);
+    }
   }
 
   /** Whether the agent still accepts the work at `start`. An unknown start may come at once, so it counts as now. */

@@ -1,5 +1,6 @@
 /** The boundaries of the rules in src/services/placement/backfill/DESIGN.md. The current time is 0. */
 import { describe, expect, it } from 'vitest';
+import { planWork } from '../../../../src/services/placement/backfill/planner.js';
 import { RoleLimits } from '../../../../src/services/placement/backfill/role-limits.js';
 import { SlotGuard, slotDurationOf } from '../../../../src/services/placement/backfill/slot-guard.js';
 import { Timeline } from '../../../../src/services/placement/backfill/timeline.js';
@@ -149,5 +150,35 @@ describe('a slot for all 4 cpus of a1 in a minute', () => {
     expect(state()).toEqual([isDue, false]);
     guard.placed(big, 'a1');
     expect(state()).toEqual([false, true]);
+  });
+});
+
+describe.each([
+  ['an agent', 4, 100],
+  ['a quota limit', 100, 4],
+])('a vacancy of 2 CPUs beside a run of 2, within %s of 4', (_, agentCpus, quotaCpus) => {
+  const total = size({ cpus: agentCpus });
+  const agents = [{ id: 'n0', host: 'n0', isDraining: false, attributes: [], total }];
+  const uses = [use({ cpus: 2 }, Infinity), use({ cpus: 2 }, 10)];
+  const vacancies = [{ agentId: 'n0', amounts: size({ cpus: 2 }), usesQuota: true }];
+  const run = (cpus: number) => ({ id: 'run', priority: 50, nodes: 1, durationMs: 5, amounts: size({ cpus }), agents });
+  const app = (cpus: number) => ({ ...run(cpus), id: '/app', durationMs: Infinity, vacancies });
+
+  it.each([
+    ['is free for a larger replacement, and kept from a run until then', [app(3), run(1)], [10, 10]],
+    ['is kept from a run ahead of the app', [run(3), app(2)], [Infinity, 0]],
+    ['is kept if the replacement has no slot', [app(5), run(3)], [Infinity, Infinity]],
+    ['is filled only once', [app(2), app(2), run(1)], [0, 10, Infinity]],
+  ])('%s', (_name, work, starts) => {
+    const { slots } = planWork({
+      now: 0,
+      work,
+      previous: [],
+      offered: new Map(),
+      limits: new RoleLimits([cpuLimit(quotaCpus, ...uses)], 0),
+      mayPromise: true,
+      timelineOf: () => new Timeline(total, uses, 0),
+    });
+    expect(slots.map(({ start }) => start)).toEqual(starts);
   });
 });
