@@ -258,6 +258,6 @@ function isAboutToStart(hold: Hold, tenant: Tenant, { nowMs, startingGangs }: Tu
   return isStarting;
 }
 
-function hasGuarantee(role: RoleNode | undefined): boolean {
+export function hasGuarantee(role: RoleNode | undefined): boolean {
   return role !== undefined && ((role.quota?.guarantees.size ?? 0) > 0 || hasGuarantee(role.parent));
 }

@@ -48,8 +48,9 @@ export const LOSS_MS = { known: 3_600_000, unknown: 180_000 };
 /** The number of losses that a new leader presumes for each framework. */
 export const PRESUMED_LOSSES = 3;
 /**
- * A task that finishes is lost, unless its age is `belowMs` or similar tasks finish too: one before it started, or `count`
- * in all. Those are among the last `remembered`, finished within `withinMs`, and ran at least one `ratio`th as long.
+ * A task that finishes is not lost if it ran for less than `belowMs`, if a similar task finished before it started, or if
+ * `count` similar tasks have finished. A task is similar if it is one of the last `remembered`, finished within
+ * `withinMs`, and its duration multiplied by `ratio` is at least that of the task in question.
  */
 export const USUAL_FINISH = { belowMs: 5000, count: 8, remembered: 32, withinMs: 86_400_000, ratio: 4 };
 /**
@@ -71,8 +72,8 @@ export const ANSWER_MS = { min: 3000, held: 7000, max: 65_000 };
 export const DRAIN_FACTOR = 1.25;
 /** The pause after an unused turn. Above the fair share, it is at least as long as that turn. */
 export const REST_MS = 30_000;
-/** The most turns of a framework that collect whole agents at once: this part of the agents, and at least `min`. */
-export const WHOLE_TURNS = { min: 3, partOfAgents: 0.1 };
+/** The most turns of a framework that collect whole agents at once: this part of the agents, between `min` and `max`. */
+export const WHOLE_TURNS = { min: 3, max: 100, partOfAgents: 0.1 };
 /** For how long a REVIVE is evidence of demand, if no turn can start at once. */
 export const REVIVED_MS = 60_000;
 /** Batch work that waits only briefly is not delayed for an extra task. */

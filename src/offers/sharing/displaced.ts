@@ -2,16 +2,17 @@
  * Tracks the *displaced* tasks, which a drain or the loss of an agent has ended. The master may preempt for them. It does
  * not for other lost tasks: a failed one has its place, and its framework may have meant a killed or finished one to end.
  */
+
 import type { AgentState, FrameworkRoleClient } from '../allocator/allocator-state.js';
 import { Piece } from '../claims/piece.js';
+import { hasGuarantee } from '../precedence.js';
 import { fromMilli } from '../resources/resource-value.js';
 import { entryQuantityMilli, Resources } from '../resources/resources.js';
-import { DISPLACED } from '../timing.js';
+import { DISPLACED, WHOLE_TURNS } from '../timing.js';
 import type { KeepContext, Keeps } from './keeps.js';
-import type { Loss } from './losses.js';
 import type { Tenant } from './tenant.js';
 import type { Turns } from './turns.js';
-import type { DisplacedTasks } from './types.js';
+import type { DisplacedTasks, Loss } from './types.js';
 
 export class Displaced implements DisplacedTasks {
   readonly #losses = new Set<Loss>();
@@ -57,8 +58,12 @@ export class Displaced implements DisplacedTasks {
   }
 
   listDue(nowMs: number): readonly Loss[] {
-    return [...this.#losses]
+    if (!hasGuarantee(this.client.role) || !this.turns.needsTurns(this.client)) return [];
+    return this.#losses
+      .values()
       .filter((loss) => this.isDue(loss, nowMs))
+      .take(WHOLE_TURNS.max)
+      .toArray()
       .sort((a, b) => b.resources.scalarMilli('cpus') - a.resources.scalarMilli('cpus'));
   }
 
@@ -67,7 +72,7 @@ export class Displaced implements DisplacedTasks {
     return isWanted && nowMs - loss.atMs >= DISPLACED.afterMs;
   }
 
-  sizeOf({ resources }: Loss): Resources {
+  pieceOf({ resources }: Loss): Resources {
     return Resources.sum(
       resources.entries.map((entry) =>
         Resources.of([
@@ -88,12 +93,12 @@ export class Displaced implements DisplacedTasks {
   pin(agentId: string, size: Resources, nowMs: number): boolean {
     const { ledger, setAside } = this.context;
     const agent = ledger.agentOfId.get(agentId);
-    if (agent === undefined || !this.turns.mayPin(this.client, agent)) return true;
+    if (agent === undefined || !this.turns.mayPin(this.client, agent)) return false;
     const { secured } = this.turns.pin(this.client, agent, nowMs);
     const lacking = new Piece(size, this.client).take(agent.total.subtract(secured), 1, secured);
-    if (setAside.withinQuota(this.client.role, lacking, { isPinned: true }).contains(lacking)) return true;
+    if (setAside.withinQuota(this.client.role, lacking, { isPinned: true }).contains(lacking)) return false;
     this.turns.endUnpinned(this.client);
-    return false;
+    return true;
   }
 
   #placesOn(agent: AgentState): Resources {

@@ -1,5 +1,6 @@
 /** Fills and offers the *keeps*: the places of places.ts and the turns of turns.ts. */
 
+import { getOrInsert } from '../../base/get-or-insert.js';
 import type { AgentState, FrameworkRoleClient } from '../allocator/allocator-state.js';
 import { findAgentClientMismatch, findOfferBlocker, isResourceVisible } from '../allocator/eligibility.js';
 import type { Ledger } from '../allocator/ledger.js';
@@ -48,6 +49,7 @@ export interface KeepContext {
 export class Keeps {
   /** The keeps of each agent, with those for replacements first. */
   readonly byAgent = new Map<AgentState, readonly Keep[]>();
+  readonly byClient = new WeakMap<FrameworkRoleClient, Set<Keep>>();
   readonly #toFill = new Set<AgentState>();
   readonly #toOffer = new Set<Keep>();
   /** Each client's keeps that a pass could not offer. */
@@ -72,10 +74,12 @@ export class Keeps {
   add(keep: Keep): void {
     const others = this.byAgent.get(keep.agent) ?? [];
     this.byAgent.set(keep.agent, keep.kind === 'place' ? [keep, ...others] : [...others, keep]);
+    getOrInsert(this.byClient, keep.client, () => new Set<Keep>()).add(keep);
     this.touch(keep.agent);
   }
 
   remove(keep: Keep): void {
+    this.byClient.get(keep.client)?.delete(keep);
     const others = this.byAgent.get(keep.agent)?.filter((other) => other !== keep) ?? [];
     if (others.length === 0) this.byAgent.delete(keep.agent);
     else this.byAgent.set(keep.agent, others);
@@ -176,7 +180,7 @@ export class Keeps {
     }
     const held = Resources.sum(own.map((one) => one.held));
     const fraction = { maxOfferFraction, minimum, names: ledger.names, random: CONSTANT_RANDOM };
-    const free = agent.available.filter((entry) => !entry.kind.shared && isResourceVisible(client, entry));
+    const free = agent.available.filter((entry) => isResourceVisible(client, entry));
     const extras = setAside.withinQuota(client.role, limitToOfferFraction(fraction, keep, free, held));
     const offer = held.add(extras);
     if (findOfferBlocker(agent, client, offer, { minimum, filters: ledger.filters }) !== undefined) return;

@@ -5,9 +5,8 @@ import { addScalars } from '../allocator/quantities.js';
 import { isClaimable } from '../claims/piece.js';
 import { Resources } from '../resources/resources.js';
 import { intersect, Keep, type Keeps } from './keeps.js';
-import type { Loss } from './losses.js';
 import { STANDARD_SCALARS, type Tenant } from './tenant.js';
-import type { SharedTask } from './types.js';
+import type { Loss, SharedTask } from './types.js';
 
 /** The most agents on which one review expires places and retries their offers. */
 const MAX_REVIEWED = 1000;

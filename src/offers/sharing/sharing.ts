@@ -9,11 +9,10 @@ import { HOLD_TIMEOUT, KEEP_MS, PRESUMED_LOSSES, REVIEW_MS } from '../timing.js'
 import { BatchAgents } from './batch-agents.js';
 import { Displaced } from './displaced.js';
 import { type Keep, type KeepContext, Keeps } from './keeps.js';
-import type { Loss } from './losses.js';
 import { Places } from './places.js';
 import type { Tenant, Tenants } from './tenant.js';
 import { Turns } from './turns.js';
-import type { AllocatorSharing, LossCause, OfferLookup, SharedTask, SharingState, TaskOutcome } from './types.js';
+import type { AllocatorSharing, Loss, LossCause, OfferLookup, SharedTask, SharingState, TaskOutcome } from './types.js';
 
 export class Sharing implements AllocatorSharing {
   readonly keeps: Keeps;
@@ -45,7 +44,7 @@ export class Sharing implements AllocatorSharing {
     return this.context.ledger.frameworks.size > 1;
   }
 
-  get #isBatchWaiting(): boolean {
+  get isBatchWaiting(): boolean {
     if (this.context.claims.hasClaims()) return true;
     for (const { active } of this.#withRuns) if (active) return true;
     return false;
@@ -70,7 +69,6 @@ export class Sharing implements AllocatorSharing {
   }
 
   describe(frameworkId: string, nowMs: number): readonly SharingState[] {
-    const keeps = [...this.keeps.byAgent.values()].flat();
     return this.#clientsOf(frameworkId).map((client) => {
       const role = client.role.path;
       const tenant = this.tenants.of(frameworkId, role);
@@ -80,18 +78,17 @@ export class Sharing implements AllocatorSharing {
         const { atMs, cause, isDoubtful: _, ...task } = loss;
         return cause === 'unknown' ? [] : { ...task, cause, ageMs: nowMs - atMs, hasPlace: placed.has(loss) };
       });
-      const kept = keeps
-        .filter((keep) => keep.client === client && this.keeps.isEnforced)
-        .map(({ agent, kind, offer, secured }) => ({
-          agentId: agent.id,
-          kind,
-          secured,
-          isOffered: offer !== undefined,
-        }));
+      const keeps = this.keeps.isEnforced ? this.keeps.byClient.get(client) : undefined;
+      const kept = [...(keeps ?? [])].map(({ agent, kind, offer, secured }) => ({
+        agentId: agent.id,
+        kind,
+        secured,
+        isOffered: offer !== undefined,
+      }));
       const usedShare = tenant.usedShare(Resources.empty);
       return {
         role,
-        isBatchWaiting: this.#isBatchWaiting,
+        isBatchWaiting: this.isBatchWaiting,
         usedShare,
         lost,
         kept,
@@ -137,6 +134,10 @@ export class Sharing implements AllocatorSharing {
       this.#batch.countRun(task.agentId, task.resources, 1);
       return;
     }
+    if (task.isReported === true) {
+      tenant.losses.onReturned(task.name, task.agentId);
+      return;
+    }
     const agent = this.keeps.byAgent.size === 0 ? undefined : this.context.ledger.agentOfId.get(task.agentId);
     const placed = agent && this.#places.onTaskAdded(agent, tenant, task);
     const turn = agent && this.#turns.onTaskAdded(agent, tenant);
@@ -179,10 +180,10 @@ export class Sharing implements AllocatorSharing {
     if (outcome === 'failed') return this.context.ledger.agentOfId.get(task.agentId)?.active ? 'failed' : 'removed';
     if (outcome === 'removed' && !isRun(task)) return 'removed';
     // Batch work may arrive during a backoff. A kill has none, and must not delay the work that it makes room for.
-    if (outcome === 'killed' && this.#isBatchWaiting) return 'killed';
+    if (outcome === 'killed' && this.isBatchWaiting) return 'killed';
     const isUnusual = outcome === 'finished' && !isRun(task) && !tenant.losses.noteFinish(ranMs, this.#nowMs);
     const isGivenBack = tenant.giveBack(ranMs, this.#nowMs);
-    return isUnusual && !isGivenBack && this.#isBatchWaiting ? 'finished' : undefined;
+    return isUnusual && !isGivenBack && this.isBatchWaiting ? 'finished' : undefined;
   }
 
   #lose(client: FrameworkRoleClient, loss: Loss): void {
@@ -238,7 +239,7 @@ export class Sharing implements AllocatorSharing {
 
   /** Holds what is kept. Call this before each slice of claims or of a run. Returns whether that may have changed. */
   fill(nowMs: number): boolean {
-    this.keeps.enforce(this.#isBatchWaiting || this.#turns.hasPinned);
+    this.keeps.enforce(this.isBatchWaiting || this.#turns.hasPinned);
     this.#nowMs = nowMs;
     this.#turns.respond(nowMs);
     if (nowMs - this.#reviewedAtMs < REVIEW_MS) this.#mayNeedTurns ||= nowMs > this.#reviewedAtMs;

@@ -37,7 +37,11 @@ export class Turn extends Keep {
   ) {
     super(agent, taker.client, taker.tenant, reason === 'loss' ? 'replacement' : 'turn');
     this.isAboveShare = taker.isAboveShare;
-    this.isDoubtful = reason === 'loss' && taker.tenant.losses.isDoubtful;
+    this.updateDoubt();
+  }
+
+  updateDoubt(): void {
+    this.isDoubtful = this.reason === 'loss' && !this.taker.isCertainOn(this.agent);
   }
 }
 
@@ -51,7 +55,7 @@ export class Taker {
   /** The time since which claims that are about to start have refused it a turn. */
   refusedSinceMs: number | undefined;
   /** The number of simultaneous turns that it may have. */
-  #width = 1;
+  #maxTurns = 1;
   #restsAfter: Reason = 'guess';
   /** The times of the last loss, of a REVIVE that no turn has followed yet, and of the last launch in a turn. */
   #lostAtMs = Number.NEGATIVE_INFINITY;
@@ -68,11 +72,11 @@ export class Taker {
 
   // Evidence.
 
-  /** Each lost task may have a turn of its own. So may one whose place has expired while its first turn continues. */
+  /** Allows a turn for each lost task. A task whose place has expired may have a second one, on another agent. */
   onLoss(nowMs: number): void {
     const present = [...this.turns].filter(({ reason }) => reason === 'loss').length;
     const wanted = Math.max(this.tenant.losses.count, present + 1);
-    this.#width = Math.max(this.#width, Math.min(wanted, this.#maxWholeTurns));
+    this.#maxTurns = Math.max(this.#maxTurns, Math.min(wanted, this.#maxWholeTurns));
     this.#lostAtMs = nowMs;
     this.restsUntilMs = Number.NEGATIVE_INFINITY;
   }
@@ -89,8 +93,13 @@ export class Taker {
     for (const losses of [this.tenant.losses.placed, this.tenant.losses.unplaced])
       for (const { agentId } of losses.values().take(this.#maxWholeTurns)) {
         const agent = this.ledger.agentOfId.get(agentId);
-        if (agent !== undefined && !hasTurn(agent)) this.vacatedAgents.add(agent);
+        if (agent !== undefined && !hasTurn(agent)) this.addVacated(agent);
       }
+  }
+
+  /** Records an agent to be tried at once, unless there are already more than could get turns. */
+  addVacated(agent: AgentState): void {
+    if (this.vacatedAgents.size < WHOLE_TURNS.max) this.vacatedAgents.add(agent);
   }
 
   onTurnStarted(turn: Turn): void {
@@ -102,7 +111,7 @@ export class Taker {
   /** A launch of new work earns one more simultaneous turn, so that a real demand reaches many agents quickly. */
   onTurnUsed({ reason }: Turn, nowMs: number): void {
     this.#launchedAtMs = nowMs;
-    if (reason !== 'loss') this.#width++;
+    if (reason !== 'loss') this.#maxTurns++;
   }
 
   /** Starts a rest, unless the framework has shown demand meanwhile, so that only this agent did not suit it. */
@@ -110,7 +119,7 @@ export class Taker {
     if (Math.max(this.#launchedAtMs, this.#lostAtMs) > sinceMs) return;
     this.#restsAfter = reason;
     this.restsUntilMs = nowMs + Math.max(REST_MS, isAboveShare ? nowMs - sinceMs : 0);
-    this.#width = this.tenant.losses.hasOutage ? Math.min(2 * this.#width, this.#partOfAgents) : 1;
+    this.#maxTurns = this.tenant.losses.hasOutage ? Math.min(2 * this.#maxTurns, this.#partOfAgents) : 1;
   }
 
   // The turns that it may have.
@@ -125,7 +134,7 @@ export class Taker {
   /** False if no agent could get it another turn now. */
   mayStartTurn(nowMs: number): boolean {
     const hasDemand = this.#isRevived(nowMs) || this.tenant.losses.count > 0;
-    return nowMs >= this.restsUntilMs && (hasDemand || this.turns.size < this.#width);
+    return nowMs >= this.restsUntilMs && (hasDemand || this.turns.size < this.#maxTurns);
   }
 
   /** Whether it has a lost task that could start on the agent. One that has a place waits for that. */
@@ -133,10 +142,14 @@ export class Taker {
     return this.tenant.losses.unplaced.size > 0 || this.#hasPlaceOn(agent);
   }
 
+  /** Whether a lost task that could start on the agent is not doubtful. */
+  isCertainOn(agent: AgentState): boolean {
+    return this.#hasPlaceOn(agent) || this.tenant.losses.next?.isDoubtful === false;
+  }
+
   /** Each agent is collected whole once after a loss, and one agent after a REVIVE. */
   reasonFor(agent: AgentState, nowMs: number): Reason {
-    const isUntried = (this.triedAtMs.get(agent) ?? Number.NEGATIVE_INFINITY) < this.#lostAtMs;
-    if (this.lacksTaskFor(agent) && (isUntried || this.vacatedAgents.has(agent))) return 'loss';
+    if (this.lacksTaskFor(agent) && (this.#isUntried(agent) || this.vacatedAgents.has(agent))) return 'loss';
     return this.#isRevived(nowMs) && this.#mayCollectWhole([...this.turns]) ? 'revive' : 'guess';
   }
 
@@ -145,7 +158,7 @@ export class Taker {
    * each other lost task, or one for its extra task.
    */
   mayHave(turn: Turn, others: readonly Turn[], mayTakeExtra: boolean, nowMs: number): boolean {
-    if (others.length >= this.#width || (turn.reason !== 'guess' && !this.#mayCollectWhole(others))) return false;
+    if (others.length >= this.#maxTurns || (turn.reason !== 'guess' && !this.#mayCollectWhole(others))) return false;
     if (!turn.isAboveShare) return true;
     if (turn.reason === 'loss' && this.#hasPlaceOn(turn.agent)) return this.tenant.mayReplace(nowMs);
     const elsewhere = others.filter(({ agent }) => !this.#hasPlaceOn(agent));
@@ -154,9 +167,9 @@ export class Taker {
 
   // Sizes and agents.
 
-  /** The size of the earliest lost task without a place, or else that of the largest task. */
+  /** The size of the next lost task without a place, or else that of the largest task. */
   get neededSize(): Resources {
-    const [loss] = this.tenant.losses.unplaced;
+    const loss = this.tenant.losses.next;
     return loss?.resources.isEmpty === false ? loss.resources : this.#largest;
   }
 
@@ -179,18 +192,26 @@ export class Taker {
     return new Piece(scalars(STANDARD_SCALARS, amounts), client).take(agent.total, 1).add(ports);
   }
 
-  /** Prefers the agents that have room for the needed task, then the least recently tried, then those with most room. */
+  /**
+   * Prefers the agents that have room for a lost task and were not tried for it, then the least recently tried, then
+   * those with most room. No agent is left out, because the next task may be smaller than any so far.
+   */
   sort(agents: readonly AgentState[]): readonly AgentState[] {
     const size = this.neededSize;
     return agents
       .map((agent) => ({
         agent,
-        fits: Number(this.batch.hasRoomFor(agent, size)),
+        fits: Number(this.#isUntried(agent) && this.lacksTaskFor(agent) && this.batch.hasRoomFor(agent, size)),
         triedAtMs: this.triedAtMs.get(agent) ?? -1,
         cpus: this.batch.roomOn(agent, 0),
       }))
       .sort((a, b) => b.fits - a.fits || a.triedAtMs - b.triedAtMs || b.cpus - a.cpus)
       .map(({ agent }) => agent);
+  }
+
+  /** Whether the agent has had no turn since the last loss. */
+  #isUntried(agent: AgentState): boolean {
+    return (this.triedAtMs.get(agent) ?? Number.NEGATIVE_INFINITY) < this.#lostAtMs;
   }
 
   #isRevived(nowMs: number): boolean {
@@ -212,7 +233,7 @@ export class Taker {
   }
 
   get #partOfAgents(): number {
-    return Math.ceil(this.ledger.agentOfId.size * WHOLE_TURNS.partOfAgents);
+    return Math.min(WHOLE_TURNS.max, Math.ceil(this.ledger.agentOfId.size * WHOLE_TURNS.partOfAgents));
   }
 
   get #largest(): Resources {

@@ -6,7 +6,8 @@ import { Quantities } from '../allocator/quantities.js';
 import { STANDARD_RESOURCE_NAMES, STANDARD_SCALAR_COUNT } from '../resources/resource-kind.js';
 import type { Resources } from '../resources/resources.js';
 import { FORGIVEN_MS, GANG_REST_FACTOR } from '../timing.js';
-import { type Loss, Losses } from './losses.js';
+import { Losses } from './losses.js';
+import type { Loss } from './types.js';
 
 /** The tolerance for rounding errors when shares are compared. */
 export const EPSILON = 1e-9;
@@ -105,11 +106,11 @@ export class Tenant {
 
   /**
    * Records a lost task that has no place, or has lost that too. A killed one gives an extra task back instead, as at the
-   * end of an update. So does any while the framework has more than one, so that failing on purpose gains it nothing.
+   * end of an update. So does any while the framework has more than one, so that failing on purpose gains it no task.
    */
   lose(loss: Loss, nowMs: number): void {
     if (this.#countExtra(nowMs) > (loss.cause === 'killed' ? 0 : 1)) this.#giveBack(nowMs);
-    else this.losses.unplaced.add(loss);
+    else this.losses.add(loss);
   }
 
   /** Returns whether a task that is not replaced gives an extra one back. An older task does not, or a stream would never shrink. */

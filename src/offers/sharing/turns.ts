@@ -8,7 +8,7 @@ import { FairShares } from '../allocator/fair-share.js';
 import type { Claim } from '../claims/claim.js';
 import { decide, type KeepBid, supersedes, wins } from '../precedence.js';
 import { Resources } from '../resources/resources.js';
-import { ANSWER_MS, EXTRA_AFTER_MS, HOLD_TIMEOUT, KEEP_MS, PIN_MS } from '../timing.js';
+import { ANSWER_MS, EXTRA_AFTER_MS, HOLD_TIMEOUT, KEEP_MS, PIN_MS, WHOLE_TURNS } from '../timing.js';
 import type { BatchAgents } from './batch-agents.js';
 import { intersect, type Keep, type KeepContext, type Keeps, mayKeepOn } from './keeps.js';
 import { Taker, Turn } from './taker.js';
@@ -49,7 +49,7 @@ export class Turns {
     const taker = this.#takerOf(client);
     taker.restsUntilMs = Number.NEGATIVE_INFINITY;
     if (agent === undefined || !this.keeps.isEnforced) return;
-    taker.vacatedAgents.add(agent);
+    taker.addVacated(agent);
     this.#vacating.add(taker);
   }
 
@@ -61,7 +61,7 @@ export class Turns {
   onTaskFinished(agent: AgentState): void {
     const turn = this.#turns.get(agent);
     if (turn !== undefined) turn.hasProgress = true;
-    else if (this.#withLosses.length > 0) this.#finishedOn.add(agent);
+    else if (this.#withLosses.length > 0 && this.#finishedOn.size < WHOLE_TURNS.max) this.#finishedOn.add(agent);
   }
 
   /** Records a launch, and returns the turn that it uses. That lasts for the other tasks of the same offer. */
@@ -172,7 +172,7 @@ export class Turns {
     return takers.length > 0;
   }
 
-  /** A launch ends its turn, unless another lost task could start there, and those that were only for the same task. */
+  /** A launch ends its turn, unless another lost task could start there. It also ends the turns that are now obsolete. */
   #afterLaunch(turn: Turn): void {
     const { agent, reason, taker } = turn;
     taker.onTurnUsed(turn, this.#nowMs);
@@ -204,7 +204,7 @@ export class Turns {
   #advance(turn: Turn): void {
     const { agent, client, taker } = turn;
     const nowMs = this.#nowMs;
-    turn.isDoubtful = turn.reason === 'loss' && turn.tenant.losses.isDoubtful;
+    turn.updateDoubt();
     const hasAgent = mayKeepOn(agent, client) && wins(turn, this.context.claims.holds.get(agent));
     if (!hasAgent || !this.#takesTurns(client) || isObsolete(turn)) {
       this.#end(turn);
@@ -244,7 +244,7 @@ export class Turns {
     this.drop(turn);
   }
 
-  /** Starts a turn on the agent if the taker may have one there. A guess, or else `stalled`, makes way for a better one. */
+  /** Starts a turn on the agent if the taker may have one there. If it has too many, this ends a guess or else `stalled`. */
   #tryStart(taker: Taker, agent: AgentState, stalled?: Turn): Turn | undefined {
     const nowMs = this.#nowMs;
     const isUsable = this.context.ledger.agents[agent.slot] === agent && mayKeepOn(agent, taker.client);
@@ -303,7 +303,7 @@ export class Turns {
   #begin(turn: Turn): void {
     const nowMs = this.#nowMs;
     turn.sinceMs = nowMs;
-    turn.isDoubtful = turn.reason === 'loss' && turn.tenant.losses.isDoubtful;
+    turn.updateDoubt();
     turn.lastsUntilMs = nowMs + ANSWER_MS.held;
     turn.drainedAtMs = nowMs + this.batch.drainMsOf(turn.agent, nowMs);
     turn.completeAtMs = undefined;

@@ -1,12 +1,13 @@
 /** The allocator's interface for the rules that apply while batch work waits (DESIGN.md, "Sharing with batch work"). */
 import type { Resources } from '../resources/resources.js';
-import type { Loss } from './losses.js';
 
 export interface SharedTask {
   readonly frameworkId: string;
   readonly agentId: string;
   /** A replacement usually has the same name. */
   readonly name: string;
+  /** True if an agent has reported the task, which is then not a launch. */
+  readonly isReported?: boolean | undefined;
   /** Whether the task is known to be long-running. */
   readonly isService?: boolean | undefined;
   /** The role-tagged resources, including those of an executor that starts or exits with the task. */
@@ -18,6 +19,20 @@ export type TaskOutcome = 'failed' | 'killed' | 'finished' | 'removed' | 'preemp
 
 /** `removed` includes drains. A new leader presumes `unknown` losses, because it has no record of earlier ones. */
 export type LossCause = Exclude<TaskOutcome, 'preempted'> | 'unknown';
+
+export interface Loss {
+  readonly name: string;
+  readonly agentId: string;
+  readonly cause: LossCause;
+  /** The untagged resources that the task had, with those of its executor. */
+  readonly resources: Resources;
+  readonly atMs: number;
+  /**
+   * Whether the framework may well not want it back once it has no place: it was killed, as in a scale-down, it finished
+   * while it was too young to be told from a batch task, or it is only presumed.
+   */
+  readonly isDoubtful: boolean;
+}
 
 /** Whether a framework has an outstanding offer in the role on the agent. */
 export type OfferLookup = (frameworkId: string, role: string, agentId: string) => boolean;
@@ -33,7 +48,7 @@ export interface TurnState {
 /** What the rules of sharing mean for a framework in one role. Shares are dominant shares. */
 export interface SharingState extends TurnState {
   readonly role: string;
-  /** Nothing is kept unless this is true. */
+  /** Unless this is true, nothing is kept except after a preemption. */
   readonly isBatchWaiting: boolean;
   /** The share of its tasks and executors. */
   readonly usedShare: number;
@@ -65,19 +80,21 @@ export interface DisplacedTasks {
    * room that was made for a larger task. There are never more than tasks.
    */
   preemptionsLeft: number;
-  /** Returns the tasks for which `isDue` holds, those with the most CPUs first. */
+  /** Returns the tasks for which `isDue` holds, at most as many as may have turns, and those with the most CPUs first. */
   listDue(nowMs: number): readonly Loss[];
   /** Whether the task has been missing for long enough, and its framework wants offers and has no claims. */
   isDue(loss: Loss, nowMs: number): boolean;
   /** Returns what a replacement needs, as the piece of a claim: any ports, and reserved or unreserved resources. */
-  sizeOf(loss: Loss): Resources;
+  pieceOf(loss: Loss): Resources;
   /** Returns the names of what the agent would lack for `size` if tasks released `freed`. Places do not count as free. */
   listLacking(agentId: string, size: Resources, freed: Resources): readonly string[];
-  /** Gives the framework a turn on the agent that lasts at least `PIN_MS`. Returns false if a limit keeps it below `size`. */
+  /** Gives the framework a turn on the agent that lasts at least `PIN_MS`. Returns whether a limit keeps it below `size`. */
   pin(agentId: string, size: Resources, nowMs: number): boolean;
 }
 
 export interface AllocatorSharing {
+  /** Whether runs or claims wait. */
+  readonly isBatchWaiting: boolean;
   /** Whether `listDisplaced` may return anything. */
   readonly hasDisplaced: boolean;
   listDisplaced(nowMs: number): readonly DisplacedTasks[];
@@ -87,7 +104,7 @@ export interface AllocatorSharing {
   readonly needsRun: boolean;
   /** Sets how the allocator finds a framework's offer, which it rescinds before it makes another one from a keep. */
   findOffersWith(lookup: OfferLookup): void;
-  /** Returns the state of each of the framework's roles. This takes time linear in the number of keeps. */
+  /** Returns the state of each of the framework's roles. This takes time linear in the number of its losses and keeps. */
   describe(frameworkId: string, nowMs: number): readonly SharingState[];
   /** Records the first subscription of a framework that an earlier leader has served. */
   onRecovered(frameworkId: string, nowMs: number): void;

@@ -34,7 +34,7 @@ export const SHARING_BUGS: readonly SharingBug[] = [
   },
   {
     name: 'a task that its framework has killed has no place',
-    ...{ file: 'offers/sharing/sharing.ts', from: "outcome === 'killed' && this.#isBatchWaiting", to: 'false' },
+    ...{ file: 'offers/sharing/sharing.ts', from: "outcome === 'killed' && this.isBatchWaiting", to: 'false' },
     invariant: 'update',
     seed: 3,
     scenarios: [REPORTED.auroraBesideGang],
@@ -155,7 +155,11 @@ export const SHARING_BUGS: readonly SharingBug[] = [
   },
   {
     name: 'a replacement cannot be larger than its predecessor',
-    ...{ file: 'offers/sharing/taker.ts', from: 'this.lacksTaskFor(agent)', to: 'false' },
+    ...{
+      file: 'offers/sharing/taker.ts',
+      from: '(this.#isUntried(agent) || this.vacatedAgents.has(agent))',
+      to: 'false',
+    },
     invariant: 'growth',
     seed: 35,
     needsDemand: true,

@@ -60,7 +60,7 @@ export function addAgentRecord(
   for (const [framework, executor] of executors) addExecutor(context, framework, agent, executor);
   for (const [framework, task] of tasks) {
     removeFromUnreachable(context, framework, task.id);
-    addTaskWithoutAccounting(context, framework, agent, task);
+    addTaskWithoutAccounting(context, framework, agent, task, 'reported');
   }
   for (const [framework, resources] of usedByTasks) addTaskResourceUsage(context, framework, agent, resources);
   resumeOffersIfRecovered(context);

@@ -4,9 +4,8 @@
  */
 import { type MayPreempt, runToEnd, searchAgent } from '../../../../offers/claims/victims.js';
 import { Resources } from '../../../../offers/resources/resources.js';
-import type { Loss } from '../../../../offers/sharing/losses.js';
-import type { DisplacedTasks } from '../../../../offers/sharing/types.js';
-import { DISPLACED } from '../../../../offers/timing.js';
+import type { DisplacedTasks, Loss } from '../../../../offers/sharing/types.js';
+import { DISPLACED, OFFER_ANSWER_MS } from '../../../../offers/timing.js';
 import { ANONYMOUS_CALLER } from '../../../../security/caller.js';
 import type { TaskRecord } from '../model/task.js';
 import { rescindWithFilter } from '../offers/reclaim.js';
@@ -28,12 +27,13 @@ function* checkDisplaced(context: Context): Generator<void, void> {
     const planned = new Map<string, Resources>();
     // A failed search examines every agent, so it is not repeated for a task that is at least as large.
     const failed: Resources[] = [];
-    for (const loss of state.quotas.size > 0 ? displaced.listDue(context.now.monotonicMs) : []) {
-      const size = displaced.sizeOf(loss);
+    for (const loss of displaced.listDue(context.now.monotonicMs)) {
+      const size = displaced.pieceOf(loss);
       if (failed.some((other) => size.contains(other))) continue;
       if (!(yield* makeRoom(context, displaced, loss, planned))) failed.push(size);
     }
     pinAgents(context, displaced, planned);
+    yield;
   }
   state.preemption.isDisplacedCheckScheduled = false;
 }
@@ -50,7 +50,7 @@ function* makeRoom(
 ): Generator<void, boolean> {
   const { allocator, state } = context;
   const { frameworkId, role } = displaced;
-  const piece = displaced.sizeOf(loss);
+  const piece = displaced.pieceOf(loss);
   // No task has a priority below 0, so the role's own tasks are never victims.
   const request = { frameworkId, role, piece, count: 1, together: false, priority: 0 };
   const sizeOn = (agentId: string) => piece.add(planned.get(agentId) ?? Resources.empty);
@@ -76,9 +76,12 @@ function* makeRoom(
   const found = plan.victims.map(({ tasks }) => tasks);
   if (found.length > 0) plan = runToEnd(search([plan.agentId], () => found));
   if (plan === undefined) return false;
+  // Ordinary offers reach free resources unless batch work waits for them too.
+  const needsTurn =
+    plan.victims.length > 0 || allocator.sharing.isBatchWaiting || allocator.sharing.isPinned(plan.agentId);
   planned.set(plan.agentId, sizeOn(plan.agentId));
   if (plan.victims.length > 0) displaced.preemptionsLeft--;
-  displaced.pin(plan.agentId, piece, context.now.monotonicMs);
+  if (needsTurn) displaced.pin(plan.agentId, piece, context.now.monotonicMs);
   for (const task of plan.victims.flatMap(({ tasks }) => tasks))
     preemptVictim(context, task, { ...request, name: `the lost task ${loss.name.slice(0, 255)}` }, ANONYMOUS_CALLER);
   return true;
@@ -88,10 +91,14 @@ type FindTasks = (mayPreempt: MayPreempt) => Iterable<readonly TaskRecord[]>;
 
 /** Offers count towards a quota limit, so those on other agents are rescinded if they leave too little of it. */
 function pinAgents(context: Context, displaced: DisplacedTasks, planned: ReadonlyMap<string, Resources>): void {
-  if (planned.size === 0) return;
-  const nowMs = context.now.monotonicMs;
-  const isLimited = [...planned].filter(([agentId, size]) => !displaced.pin(agentId, size, nowMs)).length > 0;
-  for (const offer of isLimited ? [...context.state.offers.values()] : [])
-    if (offer.role === displaced.role && !planned.has(offer.agentId)) rescindWithFilter(context, offer);
+  const { monotonicMs: nowMs, unixMs } = context.now;
+  const pinned = [...planned].filter(([agentId]) => context.allocator.sharing.isPinned(agentId));
+  if (pinned.length === 0) return;
+  const isLimited = pinned.filter(([agentId, size]) => displaced.pin(agentId, size, nowMs)).length > 0;
+  for (const offer of isLimited ? [...context.state.offers.values()] : []) {
+    const mayBeLaunching = unixMs - offer.madeAtUnixMs < OFFER_ANSWER_MS;
+    if (offer.role === displaced.role && !planned.has(offer.agentId) && !mayBeLaunching)
+      rescindWithFilter(context, offer);
+  }
   context.allocation.requestNow(nowMs, '');
 }

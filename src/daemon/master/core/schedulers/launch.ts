@@ -142,7 +142,7 @@ export function recordLaunchedTask(scope: AcceptCallContext, { info, resources }
   const record = new TaskRecord(createTaskFromInfo(info, framework.wireId), resources, context.now.unixMs);
   consume(scope, resources);
   publishChange(context, { type: 'launch-validated', framework });
-  addTaskWithoutAccounting(context, framework, agent, record);
+  addTaskWithoutAccounting(context, framework, agent, record, 'launched');
   scope.used.push(resources);
   const limitMs = enforcedTimeLimitMs(info);
   if (limitMs !== undefined) context.state.preemption.deadlines.set(record, context.now.unixMs + limitMs);

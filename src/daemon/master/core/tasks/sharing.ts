@@ -18,9 +18,9 @@ export function hasOffer({ state }: Context, frameworkId: string, role: string, 
   return [...offers].some((offer) => offer.frameworkId === frameworkId && offer.role === role);
 }
 
-export function reportTaskAdded(context: Context, task: TaskRecord): void {
+export function reportTaskAdded(context: Context, task: TaskRecord, isReported: boolean): void {
   const { allocator, now } = context;
-  allocator.sharing.onTaskAdded(describe(context, task, resourcesOfLaunch(context, task)), now.monotonicMs);
+  allocator.sharing.onTaskAdded(describe(context, task, resourcesOfLaunch(context, task), isReported), now.monotonicMs);
 }
 
 /**
@@ -48,9 +48,16 @@ export function reportTaskEnded(context: Context, task: TaskRecord): void {
   allocator.sharing.onTaskEnded(describe(context, task, resources), { outcome, ranMs }, now.monotonicMs);
 }
 
-function describe({ state }: Context, task: TaskRecord, resources = task.resources): SharedTask {
+function describe({ state }: Context, task: TaskRecord, resources = task.resources, isReported = false): SharedTask {
   const { agentId, frameworkId, name } = task;
-  return { frameworkId, agentId, name, resources, isService: state.preemption.longRunning.get(agentId)?.has(task) };
+  return {
+    frameworkId,
+    agentId,
+    name,
+    resources,
+    isReported,
+    isService: state.preemption.longRunning.get(agentId)?.has(task),
+  };
 }
 
 function outcomeOf({ state }: Context, task: TaskRecord): TaskOutcome {

@@ -45,7 +45,7 @@ export function addReportedTask(
   agent: AgentRecord,
   task: TaskRecord,
 ): void {
-  addTaskWithoutAccounting(context, framework, agent, task);
+  addTaskWithoutAccounting(context, framework, agent, task, 'reported');
   if (task.holdsResources) addTaskResourceUsage(context, framework, agent, task.resources);
 }
 
@@ -58,6 +58,7 @@ export function addTaskWithoutAccounting(
   framework: FrameworkRecord,
   agent: AgentRecord,
   task: TaskRecord,
+  origin: 'launched' | 'reported',
 ): void {
   assert(!framework.tasks.has(task.id), 'live task ids must be unique within a framework');
   noteRoleOf(context, framework, task);
@@ -75,7 +76,7 @@ export function addTaskWithoutAccounting(
   }
   if (task.holdsResources) {
     context.state.preemption.add(task, undefined, isMarkedLongRunning(context, framework));
-    reportTaskAdded(context, task);
+    reportTaskAdded(context, task, origin === 'reported');
   }
   countLive(context, framework, task.state, 1);
   publishChange(context, { type: 'task-added', task });
