@@ -7,7 +7,8 @@
  * | start   | 1.2              | 1.2              |                 |
  * | new app | 1.2 + 1.2        | 1.2 + 1.2        |                 |
  * | 70 %    | 1.2 + 1.2        | 1.2 + 1.2        | 1.2 + 0.8       |
- * | drain   | 1.2 + 1.2 + 1.2  | 1.2 + 1.2 + 0.8  |                 |
+ * | update  | 1.2 + 1.2 + 1.5  | 1.2 + 1.2        | 0.8             |
+ * | drain   | 1.2 + 1.2 + 1.5  | 1.2 + 1.2 + 0.8  |                 |
  */
 import { afterAll, beforeAll, describe, expect } from 'vitest';
 import type { Json } from '../harness/api.mjs';
@@ -116,13 +117,22 @@ describe('Singularity beside an array whose tasks always wait', () => {
     expect(await usedCpus()).toBeCloseTo(0.68 * (2 * AGENT_CPUS + SMALL_AGENT_CPUS));
   });
 
+  step('updates an app to a size that is larger than any of its tasks', async () => {
+    const before = await singularity.untilRunning('updated', 1);
+    await untilArrayUses(3.2);
+    return measure('larger update', async () => {
+      await deployWorker('updated', 1.5);
+      await singularity.untilRunning('updated', 1, before);
+    });
+  });
+
   // Singularity cannot parse the status updates of `agent drain`, so its guide decommissions the agent instead.
   step('moves its tasks off an agent that stays out of service', async () => {
     const before = await singularity.untilRunning('moved', 1);
     const agents: Json[] = await singularity.get('/agents?state=ACTIVE');
     const { id } = agents.find(({ attributes }) => attributes.size === 'small');
     await cluster.mesoctl(`agent deactivate ${id}`);
-    await untilArrayUses(3.2);
+    await untilArrayUses(1.6);
     return measure('lasting drain', async () => {
       await singularity.post(`/agents/agent/${id}/decommission`, {});
       const isDecommissioned = async () => (await singularity.get('/agents?state=DECOMMISSIONED')).length === 1;
