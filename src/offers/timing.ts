@@ -70,6 +70,8 @@ export const PIN_MS = 10_000;
 export const ANSWER_MS = { min: 3000, held: 7000, max: 65_000 };
 /** An agent's tasks are expected to finish within this multiple of the longest that has lately finished there. */
 export const DRAIN_FACTOR = 1.25;
+/** After a decline, a guess collects this multiple of the largest task, for an update that starts a larger instance first. */
+export const DECLINED_GUESS_FACTOR = 2;
 /** The pause after an unused turn. Above the fair share, it is at least as long as that turn. */
 export const REST_MS = 30_000;
 /** The most turns of a framework that collect whole agents at once: this part of the agents, between `min` and `max`. */

@@ -5,7 +5,7 @@ import { isWithinGuarantee } from '../claims/admission.js';
 import { isClaimable, Piece } from '../claims/piece.js';
 import { fromMilli } from '../resources/resource-value.js';
 import { Resources } from '../resources/resources.js';
-import { REST_MS, REVIVED_MS, WHOLE_TURNS } from '../timing.js';
+import { DECLINED_GUESS_FACTOR, REST_MS, REVIVED_MS, WHOLE_TURNS } from '../timing.js';
 import type { BatchAgents } from './batch-agents.js';
 import { Keep, type Keeps } from './keeps.js';
 import { EPSILON, STANDARD_SCALARS, type Tenant } from './tenant.js';
@@ -57,6 +57,7 @@ export class Taker {
   /** The number of simultaneous turns that it may have. */
   #maxTurns = 1;
   #restsAfter: Reason = 'guess';
+  #guessFactor = 1;
   /** The times of the last loss, of a REVIVE that no turn has followed yet, and of the last launch in a turn. */
   #lostAtMs = Number.NEGATIVE_INFINITY;
   #revivedAtMs = Number.NEGATIVE_INFINITY;
@@ -115,7 +116,9 @@ export class Taker {
   }
 
   /** Starts a rest, unless the framework has shown demand meanwhile, so that only this agent did not suit it. */
-  onTurnUnused({ isAboveShare, reason, sinceMs }: Turn, nowMs: number): void {
+  onTurnUnused({ isAboveShare, offer, reason, sinceMs }: Turn, nowMs: number): void {
+    // A decline may mean that the offer was too small. A framework that holds a larger one would only idle more.
+    this.#guessFactor = offer === undefined ? DECLINED_GUESS_FACTOR : 1;
     if (Math.max(this.#launchedAtMs, this.#lostAtMs) > sinceMs) return;
     this.#restsAfter = reason;
     this.restsUntilMs = nowMs + Math.max(REST_MS, isAboveShare ? nowMs - sinceMs : 0);
@@ -185,7 +188,7 @@ export class Taker {
       const used = tenant.used.get(index) + tenant.vacated.get(index) + taken.scalarMilli(name);
       return isAboveShare ? 0 : Math.max(0, Math.floor(this.fairShare * ledger.totals.all.get(index)) - used);
     });
-    const amounts = lacking.map((milli, index) => Math.max(milli, tenant.largest.get(index)));
+    const amounts = lacking.map((milli, index) => Math.max(milli, this.#guessFactor * tenant.largest.get(index)));
     const [cpus] = turns.size === 0 || tenant.losses.hasOutage ? amounts : lacking;
     if (cpus === 0) return Resources.empty;
     const ports = new Piece(scalars(['ports'], [PORTS * 1000]), client).take(agent.unused, 1);

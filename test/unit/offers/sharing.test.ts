@@ -195,6 +195,15 @@ describe('turns beside an array', () => {
     expect(sumOf([...cluster.tasks].filter((one) => isOf(SHOP, one) && one !== task)).scalar('cpus')).toBe(cpus);
   });
 
+  it.each([
+    [3, 7],
+    [4, 8],
+  ])('above the fair share grow for a framework that declines all but %d cpus, which then has %d', (wanted, cpus) => {
+    const cluster = new Cluster(2);
+    cluster.play(300, (offered) => (offered >= wanted ? wanted : 0));
+    expect(sumOf([...cluster.tasks].filter((one) => isOf(SHOP, one))).scalar('cpus')).toBe(cpus);
+  });
+
   it('are named in the advice to a framework that waits', () => {
     const { allocator } = new Cluster(1);
     const explained = allocator.explain({ ...SHOP, wanted: res('cpus:2') }, { monotonicMs: 0, unixMs: 0 });
