@@ -14,10 +14,9 @@ interface SharingBug extends SourceChange {
   readonly scenarios?: readonly Scenario[];
 }
 
-/** Returns a seed's scenario with ordinary offers and some changes, which begins with a wait. */
-function variantOf(seed: number, seconds: number, changes: Partial<ReturnType<typeof scenarioOf>>): Scenario {
-  const scenario = { ...scenarioOf(seed), requestsOffers: false, ...changes };
-  return { ...scenario, steps: [{ do: 'wait', seconds }, ...scenario.steps] };
+/** Returns a seed's scenario with ordinary offers and some changes. */
+function variantOf(seed: number, changes: Partial<ReturnType<typeof scenarioOf>>): Scenario {
+  return { ...scenarioOf(seed), requestsOffers: false, ...changes };
 }
 
 export const SHARING_BUGS: readonly SharingBug[] = [
@@ -121,10 +120,13 @@ export const SHARING_BUGS: readonly SharingBug[] = [
     },
     invariant: 'replacement',
     scenarios: [
-      variantOf(63_945, 90, {
+      variantOf(63_945, {
         seed: 33,
         toil: { role: '*', cpus: 0.5, seconds: 90 },
-        steps: [{ do: 'exit', service: 's0', backoff: 20 }],
+        steps: [
+          { do: 'wait', seconds: 90 },
+          { do: 'exit', service: 's0', backoff: 20 },
+        ],
       }),
     ],
   },
@@ -138,13 +140,22 @@ export const SHARING_BUGS: readonly SharingBug[] = [
     name: 'backfill postpones a gang that also waits for another framework',
     ...{ file: 'services/placement/backfill/timeline.ts', from: '!this.#leavesUnknownNeed(step, need)', to: 'false' },
     invariant: 'gang',
-    scenarios: [variantOf(102_622, 7, { seed: 34 })],
+    scenarios: [variantOf(102_622, { seed: 43 })],
   },
   {
     name: 'backfill counts on the end of services',
     ...{ file: 'services/placement/backfill/timeline.ts', from: 'use.mayBeService ? 0 : 1', to: '1' },
     invariant: 'gang',
-    scenarios: [variantOf(121_491, 45, { seed: 7, owner: 'aurora' })],
+    scenarios: [
+      variantOf(121_491, {
+        seed: 24,
+        owner: 'marathon',
+        steps: [
+          { do: 'wait', seconds: 14 },
+          { do: 'gang', nodes: 2, role: 'shop' },
+        ],
+      }),
+    ],
   },
   {
     name: 'a new service blocks updates for an hour',
