@@ -1,10 +1,14 @@
 /** Rule 3: a claim keeps resources idle only while it waits for tasks that will end (DESIGN.md, "Awaited tasks"). */
 import type { Ledger } from '../allocator/ledger.js';
 import { Resources } from '../resources/resources.js';
-import { longestTaskMs } from '../sharing/tenant.js';
 import { HOLD_TIMEOUT } from '../timing.js';
 import type { Claim, Hold } from './claim.js';
 import type { RunningUse } from './types.js';
+
+/** Returns the age up to which a task of the framework is expected to finish. It is 0 until one has finished. */
+function longestTaskMs({ frameworks }: Ledger, frameworkId: string): number {
+  return 2 * (frameworks.get(frameworkId)?.longestFinishedMs ?? 0);
+}
 
 /** Pauses the holds that wait for tasks which are not expected to end, and resumes them once those exit. */
 export function updatePauses(ledger: Ledger, claim: Claim, nowMs: number): void {

@@ -182,6 +182,8 @@ export class Sharing implements AllocatorSharing {
     // Batch work may arrive during a backoff. A kill has none, and must not delay the work that it makes room for.
     if (outcome === 'killed' && this.isBatchWaiting) return 'killed';
     const isUnusual = outcome === 'finished' && !isRun(task) && !tenant.losses.noteFinish(ranMs, this.#nowMs);
+    const wasService = isUnusual && ranMs >= HOLD_TIMEOUT.firstMs;
+    if (outcome === 'finished' && !wasService) tenant.longestTaskMs = Math.max(tenant.longestTaskMs, 2 * ranMs);
     const isGivenBack = tenant.giveBack(ranMs, this.#nowMs);
     return isUnusual && !isGivenBack && this.isBatchWaiting ? 'finished' : undefined;
   }

@@ -14,11 +14,6 @@ export const EPSILON = 1e-9;
 
 export const STANDARD_SCALARS = STANDARD_RESOURCE_NAMES.slice(0, STANDARD_SCALAR_COUNT);
 
-/** Returns the age up to which a task of the framework is expected to finish. It is 0 until one has finished. */
-export function longestTaskMs({ frameworks }: Ledger, frameworkId: string): number {
-  return 2 * (frameworks.get(frameworkId)?.longestFinishedMs ?? 0);
-}
-
 /** The tasks that were started above the fair share, and not for lost ones. */
 interface Extra {
   /** How many have not been given back. One offer may have room for several. */
@@ -43,6 +38,8 @@ export class Tenant {
   readonly largest = new Quantities();
   /** The number of tasks that are not known to be services. */
   batchTasks = 0;
+  /** The age up to which its tasks are expected to finish. A service that has exited with status 0 does not raise it. */
+  longestTaskMs = 0;
   readonly losses = new Losses();
   #extra: Extra | undefined;
 
@@ -61,10 +58,6 @@ export class Tenant {
   usedShare(leaving: Resources): number {
     const { names } = this.ledger.names;
     return this.ledger.dominantShare((index) => this.used.get(index) - leaving.scalarMilli(names[index] ?? ''));
-  }
-
-  get longestTaskMs(): number {
-    return longestTaskMs(this.ledger, this.frameworkId);
   }
 
   /** Whether `resources` are no larger than the largest task, by dominant share. */

@@ -239,7 +239,9 @@ export class DemandSession extends BaseSession {
     const { array, owner } = this.scenario;
     // Beside long tasks, only the resources that the instance itself has released are promised.
     const batchSeconds = array === undefined || array.seconds >= HOUR ? 0 : array.seconds;
-    const collect = COLLECT_FACTOR * batchSeconds + SECONDS.toOffer;
+    // An app waits for the time limits of its own role's runs, because later runs may backfill until then.
+    const isBackfilled = owner === 'apps' && array?.hasLimit === true && array.role === this.scenario.role;
+    const collect = (isBackfilled ? LIMIT_FACTOR : COLLECT_FACTOR) * batchSeconds + SECONDS.toOffer;
     const turn = collect + (owner === 'aurora' ? SECONDS.heldTurn : SECONDS.declinedTurn);
     const rest = Math.max(SECONDS.rest, this.serviceCpus() >= this.#fairCpus - EPSILON ? turn : 0);
     const offeredAfter = (startsWithRest ? rest : 0) + wrongAgents * (turn + rest) + collect;
