@@ -136,9 +136,9 @@ export const KEEP_RULES: readonly Rule<KeepBid>[] = [
   {
     name: 'lower-stream',
     winner: 'holder',
-    reason: 'Of two streams of similar tasks below their fair shares, the one that has less goes first.',
+    reason: 'Of two streams of similar tasks below their fair shares, the one that has had less goes first.',
     applies: ({ isAboveShare, tenant }, { claim }) =>
-      !isAboveShare && isRivalStream(tenant, claim) && claim.tenant.share < tenant.share - EPSILON,
+      !isAboveShare && isRivalStream(tenant, claim) && claim.tenant.load < tenant.load - EPSILON,
   },
   {
     name: 'free-gang',

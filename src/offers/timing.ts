@@ -85,6 +85,8 @@ export const EXTRA_AFTER_MS = 60_000;
  * and doubles with each one that is kept, so that a new service does not block the updates of the others for long.
  */
 export const FORGIVEN_MS = { min: 60_000, max: 3_600_000 };
+/** The time constant of the moving average of a share. */
+export const RECENT_MS = 600_000;
 /** A gang that was served as an extra task is followed by a pause of this multiple of its duration. */
 export const GANG_REST_FACTOR = 4;
 

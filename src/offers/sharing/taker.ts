@@ -51,6 +51,7 @@ export class Taker {
   /** The agents on which its tasks have just ended. They are tried at once. */
   readonly vacatedAgents = new Set<AgentState>();
   fairShare = 0;
+  lastTurnAtMs = -1;
   restsUntilMs = Number.NEGATIVE_INFINITY;
   /** The time since which claims that are about to start have refused it a turn. */
   refusedSinceMs: number | undefined;
@@ -103,8 +104,9 @@ export class Taker {
     if (this.vacatedAgents.size < WHOLE_TURNS.max) this.vacatedAgents.add(agent);
   }
 
-  onTurnStarted(turn: Turn): void {
+  onTurnStarted(turn: Turn, nowMs: number): void {
     this.turns.add(turn);
+    this.lastTurnAtMs = nowMs;
     this.refusedSinceMs = undefined;
     if (turn.reason !== 'guess') this.#revivedAtMs = Number.NEGATIVE_INFINITY;
   }

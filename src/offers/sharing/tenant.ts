@@ -5,7 +5,7 @@ import type { Ledger } from '../allocator/ledger.js';
 import { Quantities } from '../allocator/quantities.js';
 import { STANDARD_RESOURCE_NAMES, STANDARD_SCALAR_COUNT } from '../resources/resource-kind.js';
 import type { Resources } from '../resources/resources.js';
-import { FORGIVEN_MS, GANG_REST_FACTOR } from '../timing.js';
+import { FORGIVEN_MS, GANG_REST_FACTOR, RECENT_MS } from '../timing.js';
 import { Losses } from './losses.js';
 import type { Loss } from './types.js';
 
@@ -42,6 +42,7 @@ export class Tenant {
   longestTaskMs = 0;
   readonly losses = new Losses();
   #extra: Extra | undefined;
+  #recent = { share: 0, atMs: Number.NEGATIVE_INFINITY };
 
   constructor(
     private readonly ledger: Ledger,
@@ -52,6 +53,16 @@ export class Tenant {
   /** The dominant share of the tasks, and of the places of those that will be replaced. */
   get share(): number {
     return this.ledger.dominantShare((index) => this.used.get(index) + this.vacated.get(index));
+  }
+
+  /** The sum of the share and its moving average. The average lets two tenants alternate on room for one task. */
+  get load(): number {
+    return this.share + this.#recent.share;
+  }
+
+  sampleShare(nowMs: number): void {
+    const weight = Math.exp((this.#recent.atMs - nowMs) / RECENT_MS);
+    this.#recent = { share: weight * this.#recent.share + (1 - weight) * this.share, atMs: nowMs };
   }
 
   /** Returns the dominant share of the tasks without `leaving`. */

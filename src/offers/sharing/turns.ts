@@ -155,10 +155,14 @@ export class Turns {
     const nowMs = this.#nowMs;
     for (const turn of this.#turns.values()) this.#advance(turn);
     this.#waitingSinceMs = this.keeps.isEnforced ? (this.#waitingSinceMs ?? nowMs) : undefined;
-    const takers = this.context.ledger.clients
-      .filter((client) => client !== undefined)
+    const clients = this.keeps.isEnforced ? this.context.ledger.clients.filter((client) => client !== undefined) : [];
+    for (const { frameworkId, role } of clients.filter(({ active }) => active))
+      this.tenants.of(frameworkId, role.path).sampleShare(nowMs);
+    // An agent has one turn at a time, so the framework that has waited longest chooses first.
+    const takers = clients
       .filter((client) => this.#takesTurns(client))
-      .map((client) => this.#takerOf(client));
+      .map((client) => this.#takerOf(client))
+      .sort((a, b) => a.lastTurnAtMs - b.lastTurnAtMs);
     const fairShares = new FairShares();
     let candidates: readonly AgentState[] | undefined;
     for (const taker of takers) {
@@ -290,7 +294,7 @@ export class Turns {
 
   #start(turn: Turn): void {
     const { agent, taker, wanted } = turn;
-    taker.onTurnStarted(turn);
+    taker.onTurnStarted(turn, this.#nowMs);
     this.#begin(turn);
     this.#turns.set(agent, turn);
     this.keeps.add(turn);

@@ -76,8 +76,11 @@ class MeasuringSession extends DemandSession {
 
   measureIdle(isSuppressed: boolean, seconds: number) {
     this.startServices();
-    if (isSuppressed) this.lab.owner?.suppress();
+    // Offers that the framework has held since the cluster was idle are not a cost of its turns.
+    this.lab.owner?.suppress();
     this.startBatchWork();
+    this.until(10);
+    if (!isSuppressed) this.lab.owner?.scheduler.call({ type: 'REVIVE' });
     // A framework above its share gets no turn in the first minute.
     return this.#averageCpus(60, seconds);
   }

@@ -107,9 +107,21 @@ export const SHARING_BUGS: readonly SharingBug[] = [
   },
   {
     name: 'a stream of turns starves an array',
-    ...{ file: 'offers/precedence.ts', from: 'claim.tenant.share < tenant.share - EPSILON', to: 'false' },
+    ...{ file: 'offers/precedence.ts', from: 'claim.tenant.load < tenant.load - EPSILON', to: 'false' },
     invariant: 'idle resources',
     seed: 4071,
+  },
+  {
+    name: 'one stream always wins the room for one task',
+    ...{ file: 'offers/sharing/tenant.ts', from: 'this.share + this.#recent.share', to: 'this.share' },
+    invariant: 'idle resources',
+    seed: 200_124,
+  },
+  {
+    name: "one framework's turns keep another from an agent",
+    ...{ file: 'offers/sharing/turns.ts', from: 'a.lastTurnAtMs - b.lastTurnAtMs', to: '0' },
+    invariant: 'fair share',
+    seed: 200_138,
   },
   {
     name: 'a run borrows the place of an app',
