@@ -46,7 +46,7 @@ export const KEEP_MS = { failed: 360_000, killed: 30_000 } as const;
 /** How long a lost task may be replaced. The losses that a new leader only presumes are `unknown`. */
 export const LOSS_MS = { known: 3_600_000, unknown: 180_000 };
 /** The number of losses that a new leader presumes for each framework. */
-export const PRESUMED_LOSSES = 3;
+export const PRESUMED_LOSSES = 5;
 /**
  * A task that finishes is not lost if it ran for less than `belowMs`, if a similar task finished before it started, or if
  * `count` similar tasks have finished. A task is similar if it is one of the last `remembered`, finished within

@@ -170,7 +170,7 @@ export class Sharing implements AllocatorSharing {
     if (agent !== undefined)
       this.#places.onTaskEnded(agent, tenant, task, hasPlace ? { loss, untilMs: nowMs + KEEP_MS[outcome] } : undefined);
     if (client === undefined) return;
-    if (hasPlace) this.#turns.onLoss(client, nowMs);
+    if (hasPlace) this.#turns.onLoss(client, loss);
     else if (loss !== undefined) this.#lose(client, loss);
     this.#turns.onTaskEnded(client, outcome === 'preempted' ? undefined : agent);
   }
@@ -192,7 +192,7 @@ export class Sharing implements AllocatorSharing {
     const tenant = this.tenants.of(client.frameworkId, client.role.path);
     tenant.losses.forgetOld(this.#nowMs);
     tenant.lose(loss, this.#nowMs);
-    this.#turns.onLoss(client, this.#nowMs);
+    this.#turns.onLoss(client, loss);
     if (loss.cause !== 'removed' || client.isBuiltInScheduler) return;
     const create = () => new Displaced(this.context, this.keeps, this.#turns, client, tenant);
     getOrInsert(this.#displaced, client, create).add(loss);

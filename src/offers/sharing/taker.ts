@@ -1,4 +1,5 @@
 /** What the master knows of the demand of a framework that cannot claim, and which turns that demand earns. */
+
 import type { AgentState, FrameworkRoleClient } from '../allocator/allocator-state.js';
 import type { Ledger } from '../allocator/ledger.js';
 import { isWithinGuarantee } from '../claims/admission.js';
@@ -9,6 +10,7 @@ import { DECLINED_GUESS_FACTOR, REST_MS, REVIVED_MS, WHOLE_TURNS } from '../timi
 import type { BatchAgents } from './batch-agents.js';
 import { Keep, type Keeps } from './keeps.js';
 import { EPSILON, STANDARD_SCALARS, type Tenant } from './tenant.js';
+import type { Loss } from './types.js';
 
 /** The number of ports in a guess. */
 const PORTS = 8;
@@ -74,12 +76,17 @@ export class Taker {
 
   // Evidence.
 
-  /** Allows a turn for each lost task. A task whose place has expired may have a second one, on another agent. */
-  onLoss(nowMs: number): void {
-    const present = [...this.turns].filter(({ reason }) => reason === 'loss').length;
-    const wanted = Math.max(this.tenant.losses.count, present + 1);
-    this.#maxTurns = Math.max(this.#maxTurns, Math.min(wanted, this.#maxWholeTurns));
-    this.#lostAtMs = nowMs;
+  /**
+   * Allows a turn for each lost task. Killed and presumed ones share one until a launch shows demand, because a scale-down
+   * or a failover would otherwise stop all batch work in a small cluster.
+   */
+  onLoss({ atMs, cause }: Loss): void {
+    if (cause !== 'killed' && cause !== 'unknown') {
+      const present = [...this.turns].filter(({ reason }) => reason === 'loss').length;
+      const wanted = Math.max(this.tenant.losses.count, present + 1);
+      this.#maxTurns = Math.max(this.#maxTurns, Math.min(wanted, this.#maxWholeTurns));
+    }
+    this.#lostAtMs = Math.max(this.#lostAtMs, atMs);
     this.restsUntilMs = Number.NEGATIVE_INFINITY;
   }
 
@@ -111,10 +118,11 @@ export class Taker {
     if (turn.reason !== 'guess') this.#revivedAtMs = Number.NEGATIVE_INFINITY;
   }
 
-  /** A launch of new work earns one more simultaneous turn, so that a real demand reaches many agents quickly. */
+  /** A launch earns one more simultaneous turn, so that a real demand reaches many agents quickly. */
   onTurnUsed({ reason }: Turn, nowMs: number): void {
     this.#launchedAtMs = nowMs;
-    if (reason !== 'loss') this.#maxTurns++;
+    const max = reason === 'loss' ? this.tenant.losses.count : Number.POSITIVE_INFINITY;
+    if (this.#maxTurns < max) this.#maxTurns++;
   }
 
   /** Starts a rest, unless the framework has shown demand meanwhile, so that only this agent did not suit it. */

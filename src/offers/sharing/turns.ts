@@ -13,7 +13,7 @@ import type { BatchAgents } from './batch-agents.js';
 import { intersect, type Keep, type KeepContext, type Keeps, mayKeepOn } from './keeps.js';
 import { Taker, Turn } from './taker.js';
 import type { Tenant, Tenants } from './tenant.js';
-import type { TurnState } from './types.js';
+import type { Loss, TurnState } from './types.js';
 
 export class Turns {
   readonly #turns = new Map<AgentState, Turn>();
@@ -54,8 +54,8 @@ export class Turns {
   }
 
   /** Records that the client has lost a task, or the place of one. */
-  onLoss(client: FrameworkRoleClient, nowMs: number): void {
-    if (!client.isBuiltInScheduler) this.#takerOf(client).onLoss(nowMs);
+  onLoss(client: FrameworkRoleClient, loss: Loss): void {
+    if (!client.isBuiltInScheduler) this.#takerOf(client).onLoss(loss);
   }
 
   onTaskFinished(agent: AgentState): void {
@@ -188,7 +188,9 @@ export class Turns {
 
   /** A turn on the agent of a lost task lasts at least as long as a killed task's place, whatever the framework answers. */
   #startOnVacated(taker: Taker, agent: AgentState): void {
-    const turn = this.#tryStart(taker, agent) ?? this.#turns.get(agent);
+    const isLoss = taker.reasonFor(agent, this.#nowMs) === 'loss';
+    const doubtful = taker.turns.values().find((other) => isLoss && other.isDoubtful && other.agent !== agent);
+    const turn = this.#tryStart(taker, agent, doubtful) ?? this.#turns.get(agent);
     if (turn?.taker !== taker || turn.reason !== 'loss') return;
     this.#begin(turn);
     turn.hasProgress = true;

@@ -204,6 +204,22 @@ describe('turns beside an array', () => {
     expect(sumOf([...cluster.tasks].filter((one) => isOf(SHOP, one))).scalar('cpus')).toBe(cpus);
   });
 
+  it.each([
+    ['killed', 1],
+    ['failed', 3],
+  ] as const)('begin for three tasks that have %s on %i of their agents', (outcome, count) => {
+    const cluster = new Cluster(4);
+    const tasks = ['b', 'c', 'd'].map((id) => {
+      cluster.allocator.addAgent(agent(id, 'cpus:2'));
+      cluster.start(QUEUE, id, 'cpus:1');
+      return cluster.start(SHOP, id, 'cpus:1');
+    });
+    for (const task of tasks) cluster.finish(task, outcome);
+    cluster.run(SECOND);
+    const [state] = cluster.allocator.sharing.describe('shop', cluster.nowMs);
+    expect(state?.kept.filter(({ kind }) => kind === 'replacement')).toHaveLength(count);
+  });
+
   it('are named in the advice to a framework that waits', () => {
     const { allocator } = new Cluster(1);
     const explained = allocator.explain({ ...SHOP, wanted: res('cpus:2') }, { monotonicMs: 0, unixMs: 0 });

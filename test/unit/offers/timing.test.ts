@@ -11,7 +11,6 @@ import {
   LAUNCH_MS,
   LOSS_MS,
   OFFER_ANSWER_MS,
-  PRESUMED_LOSSES,
   READY_RETRY,
   REST_MS,
   REVIEW_MS,
@@ -19,7 +18,6 @@ import {
   STALLED_AFTER_MS,
   UNWANTED_AFTER_MS,
   USUAL_FINISH,
-  WHOLE_TURNS,
 } from '../../../src/offers/timing.js';
 
 const DEFAULT_FILTER_MS = DEFAULT_REFUSE_SECONDS * 1000;
@@ -82,10 +80,6 @@ describe('the times of places and losses', () => {
 
   it('forget a presumed loss sooner than a known one, because it lets a framework grow', () => {
     expect(LOSS_MS.unknown).toBeLessThan(LOSS_MS.known);
-  });
-
-  it('allow a turn for each presumed loss in any cluster', () => {
-    expect(PRESUMED_LOSSES).toBeLessThanOrEqual(WHOLE_TURNS.min);
   });
 
   it('remember enough finished tasks to recognize a usual one', () => {

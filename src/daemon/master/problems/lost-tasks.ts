@@ -20,7 +20,7 @@ export const MAX_EXAMINED = 20;
 const SCALARS = ['cpus', 'mem', 'disk', 'gpus'];
 
 export const BATCH_REMEDY =
-  'Keep a run from starting more tasks with "mesoctl job suspend JOB/RUN", and wait for its tasks or stop it. To prevent this, run batch work with --preemptible and give the services\' role a quota guarantee, or reserve agents for that role.';
+  'Keep a run from starting more tasks with "mesoctl job suspend JOB/RUN", and wait for its tasks, or end them with "mesoctl job stop JOB/RUN". To prevent this, run batch work with --preemptible and give the services\' role a quota guarantee, or reserve agents for that role.';
 export const BATCH_COMMANDS = ['mesoctl job queue --all', 'mesoctl help migrate/share-with-batch'];
 
 /** Finds active agents on which a role's lost task fits. Constraints and quota are ignored. Results are cached by size. */

@@ -6,9 +6,15 @@ import { FAIR_TASKS, GREEDY_CASES, type Measurement, measureGangWaits } from './
 
 const OPTIONS = { timeout: 300_000 };
 
-let measure: (measurement: Measurement) => Readonly<Record<string, number>>;
+const NO_TURNS = {
+  file: 'offers/sharing/turns.ts',
+  from: 'this.keeps.isEnforced && this.needsTurns(client)',
+  to: 'false',
+};
+
+let measure: (measurement: Measurement, change?: typeof NO_TURNS) => Readonly<Record<string, number>>;
 beforeAll(async () => {
-  measure = await bundleModel(join(import.meta.dirname, 'measurements.ts'), []);
+  measure = await bundleModel(join(import.meta.dirname, 'measurements.ts'), [NO_TURNS]);
 }, 300_000);
 
 it.for(Object.entries(GREEDY_CASES))('limits a framework that accepts everything and %s', OPTIONS, ([, greedy]) => {
@@ -22,9 +28,17 @@ it.for(['aurora', 'singularity'] as const)('loses at most 16.4 percent of 3 agen
   expect(measure({ idle: { owner, agents: 3 } }).mean).toBeLessThanOrEqual(16.4);
 });
 
-it.for(['aurora', 'singularity'] as const)('loses under 2 percent of 100 agents to an idle %s', OPTIONS, (owner) => {
-  const { above, below } = measure({ idle: { owner, agents: 100 } });
+it('loses under 2 percent of 100 agents to an idle framework that declines', OPTIONS, () => {
+  const { above, below } = measure({ idle: { owner: 'singularity', agents: 100 } });
   expect(below).toBeLessThan(2);
+  expect(above).toBeLessThan(2);
+});
+
+// Below its fair share, Aurora also holds the ordinary offers that DRF gives it, with or without turns.
+it('loses under 2 percent of 100 agents to the turns of an idle Aurora', OPTIONS, () => {
+  const idle = { owner: 'aurora', agents: 100 } as const;
+  const { above, below = Number.NaN } = measure({ idle });
+  expect(below - (measure({ idle }, NO_TURNS).below ?? Number.NaN)).toBeLessThan(2);
   expect(above).toBeLessThan(2);
 });
 

@@ -102,7 +102,7 @@ function describe(view: MasterView, entry: Entry): string[] {
     const text =
       kind === 'place'
         ? `keeps ${amounts} on ${host} for a replacement`
-        : `collects what tasks free on ${host} (${amounts} so far)`;
+        : `collects the resources that become free on ${host} (${amounts} so far)`;
     return `${text}${isOffered ? ', which is on offer' : ''}`;
   });
   if (kept.length > MAX_NAMED)
