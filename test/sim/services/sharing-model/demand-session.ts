@@ -20,6 +20,8 @@ const SECONDS = {
   /** How long a complete turn lasts if the framework holds its offer, and if it declines. */
   heldTurn: 65,
   declinedTurn: 4,
+  /** The least time of the turn on a lost task's own agent. */
+  ownTurn: 31,
   rest: 30,
   /** The limit for all instances of a drained agent, if the operator has protected the services. */
   withArrangement: 60,
@@ -227,7 +229,7 @@ export class DemandSession extends BaseSession {
       if (this.#isStuck) return;
       const isFirst = missing.length === wanted.length;
       const wrongAgents = isFirst && origins.length > 0 && origins.every(suits) ? 0 : unsuitable;
-      const seconds = (isFirst ? backoff : 0) + this.#secondsToLaunch(wrongAgents, isUnannounced);
+      const seconds = (isFirst ? backoff : 0) + this.#secondsToLaunch(wrongAgents, isUnannounced, origins.length > 0);
       const names = missing.map(({ cpus, name }) => `${name} (${cpus} CPUs)`).join(' or ');
       const text = `${names} does not start, with ${wrongAgents} unsuitable agents to try,`;
       this.expect(invariant, seconds, () => this.#launched.length > 0, text);
@@ -235,7 +237,7 @@ export class DemandSession extends BaseSession {
   }
 
   /** Returns the time for an unused turn and a rest on each of `wrongAgents`, and for a turn that the framework uses. */
-  #secondsToLaunch(wrongAgents: number, startsWithRest: boolean): number {
+  #secondsToLaunch(wrongAgents: number, startsWithRest: boolean, startsOnOwnAgent: boolean): number {
     const { array, owner } = this.scenario;
     // Beside long tasks, only the resources that the instance itself has released are promised.
     const batchSeconds = array === undefined || array.seconds >= HOUR ? 0 : array.seconds;
@@ -243,8 +245,13 @@ export class DemandSession extends BaseSession {
     const isBackfilled = owner === 'apps' && array?.hasLimit === true && array.role === this.scenario.role;
     const collect = (isBackfilled ? LIMIT_FACTOR : COLLECT_FACTOR) * batchSeconds + SECONDS.toOffer;
     const turn = collect + (owner === 'aurora' ? SECONDS.heldTurn : SECONDS.declinedTurn);
-    const rest = Math.max(SECONDS.rest, this.serviceCpus() >= this.#fairCpus - EPSILON ? turn : 0);
-    const offeredAfter = (startsWithRest ? rest : 0) + wrongAgents * (turn + rest) + collect;
+    const isAboveShare = this.serviceCpus() >= this.#fairCpus - EPSILON;
+    const restAfter = (seconds: number) => Math.max(SECONDS.rest, isAboveShare ? seconds : 0);
+    const turns = Array.from({ length: wrongAgents }, (_, index) =>
+      index === 0 && startsOnOwnAgent ? Math.max(turn, SECONDS.ownTurn) : turn,
+    );
+    const unused = sumOf(turns, (seconds) => seconds + restAfter(seconds));
+    const offeredAfter = (startsWithRest ? restAfter(turn) : 0) + unused + collect;
     if (owner !== 'aurora') return offeredAfter + SECONDS.toAnswer;
     let retry = 1;
     while (retry < offeredAfter) retry += Math.min(60, retry + 1);
