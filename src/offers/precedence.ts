@@ -238,7 +238,7 @@ function isStream(claim: Claim): boolean {
 
 /** Whether the tasks of both finish, and what one of the tenant's releases suits a piece of the claim. */
 function isRivalStream(tenant: Tenant, claim: Claim): boolean {
-  return isStream(claim) && tenant.longestTaskMs > 0 && tenant.hasRoomFor(claim.request.piece);
+  return isStream(claim) && tenant.isStream && tenant.hasRoomFor(claim.request.piece);
 }
 
 /** Whether the claim is a gang that waits for no task or quota, and has not had its offers yet. */

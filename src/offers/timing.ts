@@ -43,8 +43,8 @@ export const KEEP_MS = { failed: 360_000, killed: 30_000 } as const;
 
 // Lost tasks.
 
-/** How long a lost task may be replaced. The losses that a new leader only presumes are `unknown`. */
-export const LOSS_MS = { known: 3_600_000, unknown: 180_000 };
+/** How long a lost task may be replaced. */
+export const LOSS_MS = 3_600_000;
 /** The number of losses that a new leader presumes for each framework. */
 export const PRESUMED_LOSSES = 5;
 /**

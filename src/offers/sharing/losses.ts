@@ -67,7 +67,7 @@ export class Losses {
   forgetOld(nowMs: number): void {
     for (const losses of [this.#certain, this.#doubtful, this.#presumed])
       for (const loss of losses) {
-        if (nowMs - loss.atMs < LOSS_MS[losses === this.#presumed ? 'unknown' : 'known']) break;
+        if (nowMs - loss.atMs < LOSS_MS) break;
         this.#remove(loss);
       }
   }

@@ -184,6 +184,7 @@ export class Sharing implements AllocatorSharing {
     const isUnusual = outcome === 'finished' && !isRun(task) && !tenant.losses.noteFinish(ranMs, this.#nowMs);
     const wasService = isUnusual && ranMs >= HOLD_TIMEOUT.firstMs;
     if (outcome === 'finished' && !wasService) tenant.longestTaskMs = Math.max(tenant.longestTaskMs, 2 * ranMs);
+    tenant.isStream ||= outcome === 'finished' && !isUnusual;
     const isGivenBack = tenant.giveBack(ranMs, this.#nowMs);
     return isUnusual && !isGivenBack && this.isBatchWaiting ? 'finished' : undefined;
   }

@@ -40,6 +40,8 @@ export class Tenant {
   batchTasks = 0;
   /** The age up to which its tasks are expected to finish. A service that has exited with status 0 does not raise it. */
   longestTaskMs = 0;
+  /** Whether one of its tasks has finished without counting as lost. */
+  isStream = false;
   readonly losses = new Losses();
   #extra: Extra | undefined;
   #recent = { share: 0, atMs: Number.NEGATIVE_INFINITY };

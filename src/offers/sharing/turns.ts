@@ -212,6 +212,8 @@ export class Turns {
     const nowMs = this.#nowMs;
     turn.updateDoubt();
     const hasAgent = mayKeepOn(agent, client) && wins(turn, this.context.claims.holds.get(agent));
+    // The framework has had no chance to use an agent that a claim takes, so that agent is not counted as tried.
+    if (!hasAgent) taker.triedAtMs.delete(agent);
     if (!hasAgent || !this.#takesTurns(client) || isObsolete(turn)) {
       this.#end(turn);
       return;

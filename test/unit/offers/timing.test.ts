@@ -71,15 +71,11 @@ describe('the times of places and losses', () => {
   });
 
   it('end a place before its loss is forgotten, so that the task can still be replaced elsewhere', () => {
-    expect(Math.max(KEEP_MS.failed, KEEP_MS.killed)).toBeLessThan(LOSS_MS.known);
+    expect(Math.max(KEEP_MS.failed, KEEP_MS.killed)).toBeLessThan(LOSS_MS);
   });
 
-  it('keep a presumed loss for a second turn, after one that was held unused and its rest', () => {
-    expect(LOSS_MS.unknown).toBeGreaterThan(ANSWER_MS.max + Math.max(REST_MS, ANSWER_MS.max));
-  });
-
-  it('forget a presumed loss sooner than a known one, because it lets a framework grow', () => {
-    expect(LOSS_MS.unknown).toBeLessThan(LOSS_MS.known);
+  it('keep a loss for a second turn, after one that was held unused and its rest', () => {
+    expect(LOSS_MS).toBeGreaterThan(ANSWER_MS.max + Math.max(REST_MS, ANSWER_MS.max));
   });
 
   it('remember enough finished tasks to recognize a usual one', () => {
