@@ -157,13 +157,14 @@ export class Sharing implements AllocatorSharing {
     const agent = ledger.agentOfId.get(agentId);
     if (task.isService !== true) tenant.batchTasks--;
     if (outcome === 'finished') framework.longestFinishedMs = Math.max(framework.longestFinishedMs, ranMs);
-    if (outcome === 'finished' && agent !== undefined && this.#isShared && this.keeps.isEnforced) {
+    const cause = this.#findLossCause(task, tenant, outcome, ranMs);
+    const isDoubtful = cause === 'killed' || (cause === 'finished' && ranMs < HOLD_TIMEOUT.firstMs);
+    const isBatchEnd = outcome === 'finished' && (cause === undefined || isDoubtful);
+    if (isBatchEnd && agent !== undefined && this.#isShared && this.keeps.isEnforced) {
       this.#batch.onTaskFinished(agent, ranMs, nowMs);
       this.#turns.onTaskFinished(agent);
     }
-    const cause = this.#findLossCause(task, tenant, outcome, ranMs);
     const client = framework.roles.has(role) ? ledger.findClient(frameworkId, role) : undefined;
-    const isDoubtful = cause === 'killed' || (cause === 'finished' && ranMs < HOLD_TIMEOUT.firstMs);
     const loss = client &&
       cause && { name, agentId, cause, isDoubtful, resources: resources.unallocated(), atMs: nowMs };
     const hasPlace = agent !== undefined && loss !== undefined && (outcome === 'failed' || outcome === 'killed');

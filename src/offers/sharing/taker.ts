@@ -20,6 +20,8 @@ type Reason = 'loss' | 'revive' | 'guess';
 
 export class Turn extends Keep {
   override readonly isAboveShare: boolean;
+  /** Whether it is the first turn on the agent of a task that was just lost. */
+  readonly isFirstForLoss: boolean;
   sinceMs = 0;
   /** When the tasks that the turn waits for should have finished. */
   drainedAtMs = 0;
@@ -39,6 +41,7 @@ export class Turn extends Keep {
   ) {
     super(agent, taker.client, taker.tenant, reason === 'loss' ? 'replacement' : 'turn');
     this.isAboveShare = taker.isAboveShare;
+    this.isFirstForLoss = reason === 'loss' && taker.vacatedAgents.has(agent) && taker.isUntried(agent);
     this.updateDoubt();
   }
 
@@ -125,11 +128,11 @@ export class Taker {
     if (this.#maxTurns < max) this.#maxTurns++;
   }
 
-  /** Starts a rest, unless the framework has shown demand meanwhile, so that only this agent did not suit it. */
-  onTurnUnused({ isAboveShare, offer, reason, sinceMs }: Turn, nowMs: number): void {
+  /** Starts a rest, unless it is likely that only this agent did not suit the framework. */
+  onTurnUnused({ isAboveShare, isFirstForLoss, offer, reason, sinceMs }: Turn, nowMs: number): void {
     // A decline may mean that the offer was too small. A framework that holds a larger one would only idle more.
     this.#guessFactor = offer === undefined ? DECLINED_GUESS_FACTOR : 1;
-    if (Math.max(this.#launchedAtMs, this.#lostAtMs) > sinceMs) return;
+    if (isFirstForLoss || Math.max(this.#launchedAtMs, this.#lostAtMs) > sinceMs) return;
     this.#restsAfter = reason;
     this.restsUntilMs = nowMs + Math.max(REST_MS, isAboveShare ? nowMs - sinceMs : 0);
     this.#maxTurns = this.tenant.losses.hasOutage ? Math.min(2 * this.#maxTurns, this.#partOfAgents) : 1;
@@ -162,7 +165,7 @@ export class Taker {
 
   /** Each agent is collected whole once after a loss, and one agent after a REVIVE. */
   reasonFor(agent: AgentState, nowMs: number): Reason {
-    if (this.lacksTaskFor(agent) && (this.#isUntried(agent) || this.vacatedAgents.has(agent))) return 'loss';
+    if (this.lacksTaskFor(agent) && (this.isUntried(agent) || this.vacatedAgents.has(agent))) return 'loss';
     return this.#isRevived(nowMs) && this.#mayCollectWhole([...this.turns]) ? 'revive' : 'guess';
   }
 
@@ -214,7 +217,7 @@ export class Taker {
     return agents
       .map((agent) => ({
         agent,
-        fits: Number(this.#isUntried(agent) && this.lacksTaskFor(agent) && this.batch.hasRoomFor(agent, size)),
+        fits: Number(this.isUntried(agent) && this.lacksTaskFor(agent) && this.batch.hasRoomFor(agent, size)),
         triedAtMs: this.triedAtMs.get(agent) ?? -1,
         cpus: this.batch.roomOn(agent, 0),
       }))
@@ -223,7 +226,7 @@ export class Taker {
   }
 
   /** Whether the agent has had no turn since the last loss. */
-  #isUntried(agent: AgentState): boolean {
+  isUntried(agent: AgentState): boolean {
     return (this.triedAtMs.get(agent) ?? Number.NEGATIVE_INFINITY) < this.#lostAtMs;
   }
 

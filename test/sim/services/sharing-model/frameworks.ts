@@ -160,7 +160,11 @@ export class Aurora extends Framework {
     this.lab.after(seconds, () => {
       this.step();
       const before = this.pending.length;
-      for (const [agentId, offer] of this.#held) if (this.launchOn(offer, 1, 5)) this.#held.delete(agentId);
+      // The master answers at once here, so one launch can cause the rescind of the next offer.
+      const isRescinded = ({ id }: mesos.Offer) =>
+        this.scheduler.events.some(({ rescind }) => rescind?.offer_id.value === id.value);
+      for (const [agentId, offer] of this.#held)
+        if (!isRescinded(offer) && this.launchOn(offer, 1, 5)) this.#held.delete(agentId);
       this.#isRetrying = false;
       const penalty = this.pending.length < before ? 0.001 : Math.min(60, Math.max(1, 2 * seconds));
       if (this.pending.length > 0) this.#retryAfter(penalty);

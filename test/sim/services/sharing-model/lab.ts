@@ -168,7 +168,12 @@ export class SharedLab extends Lab {
     const cpus = Resources.of([...resources, ...(executor?.resources ?? [])]).scalar('cpus');
     const task = { id: task_id.value, name, cpus, machine, launchedAt: this.now, executor };
     this.others.set(task.id, task);
-    this.after(START_SECONDS, () => this.others.has(task.id) && machine.agent.update(task.id, 'TASK_RUNNING'));
+    // A new leader learns the age of a task from this time.
+    const timestamp = this.harness.now().unixMs / 1000;
+    this.after(
+      START_SECONDS,
+      () => this.others.has(task.id) && machine.agent.update(task.id, 'TASK_RUNNING', { timestamp }),
+    );
     this.onLaunch?.(task);
     if (name !== 'toil' || this.#toil === undefined) return;
     const { framework, stream } = this.#toil;

@@ -180,7 +180,7 @@ export const SHARING_BUGS: readonly SharingBug[] = [
     name: 'a replacement cannot be larger than its predecessor',
     ...{
       file: 'offers/sharing/taker.ts',
-      from: '(this.#isUntried(agent) || this.vacatedAgents.has(agent))',
+      from: '(this.isUntried(agent) || this.vacatedAgents.has(agent))',
       to: 'false',
     },
     invariant: 'growth',
@@ -200,7 +200,13 @@ export const SHARING_BUGS: readonly SharingBug[] = [
     invariant: 'exit',
     seed: 23,
     needsDemand: true,
-    scenarios: [REPORTED.exitsWithZero],
+    scenarios: [
+      {
+        ...REPORTED.exitsWithZero,
+        array: { role: '*', cpus: 0.5, mem: 32, seconds: 3600, hasLimit: false },
+        services: [{ name: 's0', cpus: 1, instances: 11 }],
+      },
+    ],
   },
   {
     name: 'a rest lasts four times as long as its turn',
