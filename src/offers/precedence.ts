@@ -123,9 +123,9 @@ export const KEEP_RULES: readonly Rule<KeepBid>[] = [
   {
     name: 'replacement',
     winner: 'challenger',
-    reason:
-      'A framework may replace what it has lost. If the loss is doubtful, only separate batch tasks wait for that.',
-    applies: ({ isDoubtful, kind }, { claim }) => kind !== 'turn' && (!isDoubtful || isStream(claim)),
+    reason: 'A framework may replace what it has lost. If the loss is doubtful, only small batch tasks wait for that.',
+    applies: ({ isDoubtful, kind, tenant }, { claim }) =>
+      kind !== 'turn' && (!isDoubtful || isSmallStream(claim, tenant)),
   },
   {
     name: 'guarantee-before-turn',
@@ -236,9 +236,14 @@ function isStream(claim: Claim): boolean {
   return !claim.request.together && !isService(claim);
 }
 
+/** Whether the claim is for separate batch tasks that are no larger than the tenant's largest. */
+function isSmallStream(claim: Claim, tenant: Tenant): boolean {
+  return isStream(claim) && tenant.hasRoomFor(claim.request.piece);
+}
+
 /** Whether the tasks of both finish, and what one of the tenant's releases suits a piece of the claim. */
 function isRivalStream(tenant: Tenant, claim: Claim): boolean {
-  return isStream(claim) && tenant.isStream && tenant.hasRoomFor(claim.request.piece);
+  return tenant.isStream && isSmallStream(claim, tenant);
 }
 
 /** Whether the claim is a gang that waits for no task or quota, and has not had its offers yet. */

@@ -68,14 +68,17 @@ export function demandScenarioOf(seed: number): DemandScenario {
   // The first step meets the first turn, its offer, a rest, or the end of the first minute of batch work.
   const wait = 3 + Math.floor(random.next() ** 2 * 110);
   const array = { role: batchRole, cpus: pick(random, [0.5, 1, 1, 2]), seconds, mem: chance(0.5) ? 32 : undefined };
+  const isArrayLarger = services.every(({ cpus }) => cpus < array.cpus);
   return {
     ...{ kind: 'demand', seed, agents, agentCpus: AGENT_CPUS, owner, role, services, arrangement },
     executorCpus: pick(random, EXECUTOR_CPUS[owner]),
     isMarked: chance(0.1),
     requestsOffers: requestsOffers(seed),
     spareGuaranteedCpus: hasGuarantee ? pick(random, [0, 1, 1.5]) : undefined,
-    // Only its age distinguishes a service that exits with 0 from a batch task, whose end a gang has waited for.
-    serviceAge: actions.some((step) => step.do === 'exit' && (step.count > 1 || batch === 'gang')) ? 600 : undefined,
+    // Only its age distinguishes a service that exits with 0 from a batch task, whose end a gang or a large run waits for.
+    serviceAge: actions.some((step) => step.do === 'exit' && (step.count > 1 || batch === 'gang' || isArrayLarger))
+      ? 600
+      : undefined,
     array: batch === 'gang' ? undefined : { ...array, hasLimit: chance(0.5) },
     blockedGang: batch === 'gang' ? { role: batchRole, by: 'services' } : undefined,
     steps: [
