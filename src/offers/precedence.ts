@@ -157,7 +157,8 @@ export const KEEP_RULES: readonly Rule<KeepBid>[] = [
     winner: 'challenger',
     reason: "Separate batch tasks cannot starve if they already use more, or are no larger than the framework's.",
     applies: ({ tenant }, { claim }) =>
-      isStream(claim) && (claim.tenant.share > tenant.share + EPSILON || tenant.hasRoomFor(claim.request.piece)),
+      isStream(claim) &&
+      (claim.tenant.share > tenant.share + EPSILON || tenant.isWithinLargestTask(claim.request.piece)),
   },
   {
     name: 'distant-start',
@@ -238,7 +239,7 @@ function isStream(claim: Claim): boolean {
 
 /** Whether the claim is for separate batch tasks that are no larger than the tenant's largest. */
 function isSmallStream(claim: Claim, tenant: Tenant): boolean {
-  return isStream(claim) && tenant.hasRoomFor(claim.request.piece);
+  return isStream(claim) && tenant.isWithinLargestTask(claim.request.piece);
 }
 
 /** Whether the tasks of both finish, and what one of the tenant's releases suits a piece of the claim. */

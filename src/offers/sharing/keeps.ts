@@ -192,7 +192,7 @@ export class Keeps {
     if (!resources.isEmpty) this.context.claims.onFreed(keep.agent, true);
   }
 
-  /** Tells claims what they cannot get on the agent, and runs which clients get their offer there from a keep. */
+  /** Updates `agent.kept`, which claims read, and `agent.keptFor`, which allocation runs read. */
   #publish(agent: AgentState): void {
     const keeps = (this.byAgent.get(agent) ?? []).filter(({ secured }) => !secured.isEmpty);
     agent.kept = Resources.sum(keeps.map(({ secured }) => secured));

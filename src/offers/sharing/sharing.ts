@@ -157,7 +157,7 @@ export class Sharing implements AllocatorSharing {
     const agent = ledger.agentOfId.get(agentId);
     if (task.isService !== true) tenant.batchTasks--;
     if (outcome === 'finished') framework.longestFinishedMs = Math.max(framework.longestFinishedMs, ranMs);
-    const cause = this.#findLossCause(task, tenant, outcome, ranMs);
+    const cause = this.#recordEnd(task, tenant, outcome, ranMs);
     const isDoubtful = cause === 'killed' || (cause === 'finished' && ranMs < HOLD_TIMEOUT.firstMs);
     const isBatchEnd = outcome === 'finished' && (cause === undefined || isDoubtful);
     if (isBatchEnd && agent !== undefined && this.#isShared && this.keeps.isEnforced) {
@@ -176,8 +176,8 @@ export class Sharing implements AllocatorSharing {
     this.#turns.onTaskEnded(client, outcome === 'preempted' ? undefined : agent);
   }
 
-  /** Returns why a task that has ended counts as lost. A task that does not may give an extra task back. */
-  #findLossCause(task: SharedTask, tenant: Tenant, outcome: TaskOutcome, ranMs: number): LossCause | undefined {
+  /** Records the end of a task in its tenant's history. Returns why the task counts as lost, or undefined if it does not. */
+  #recordEnd(task: SharedTask, tenant: Tenant, outcome: TaskOutcome, ranMs: number): LossCause | undefined {
     if (outcome === 'failed') return this.context.ledger.agentOfId.get(task.agentId)?.active ? 'failed' : 'removed';
     if (outcome === 'removed' && !isRun(task)) return 'removed';
     // Batch work may arrive during a backoff. A kill has none, and must not delay the work that it makes room for.

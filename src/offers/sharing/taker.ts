@@ -42,10 +42,10 @@ export class Turn extends Keep {
     super(agent, taker.client, taker.tenant, reason === 'loss' ? 'replacement' : 'turn');
     this.isAboveShare = taker.isAboveShare;
     this.isFirstForLoss = reason === 'loss' && taker.vacatedAgents.has(agent) && taker.isUntried(agent);
-    this.updateDoubt();
+    this.updateIsDoubtful();
   }
 
-  updateDoubt(): void {
+  updateIsDoubtful(): void {
     this.isDoubtful = this.reason === 'loss' && !this.taker.isCertainOn(this.agent);
   }
 }

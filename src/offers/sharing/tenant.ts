@@ -74,7 +74,7 @@ export class Tenant {
   }
 
   /** Whether `resources` are no larger than the largest task, by dominant share. */
-  hasRoomFor(resources: Resources): boolean {
+  isWithinLargestTask(resources: Resources): boolean {
     const { ledger } = this;
     const share = ledger.dominantShare((index) => resources.scalarMilli(ledger.names.names[index] ?? ''));
     return share <= ledger.dominantShare((index) => this.largest.get(index));
@@ -119,7 +119,10 @@ export class Tenant {
     else this.losses.add(loss);
   }
 
-  /** Returns whether a task that is not replaced gives an extra one back. An older task does not, or a stream would never shrink. */
+  /**
+   * Gives an extra task back for a task that has ended, and returns whether it did. A task that started before the extra
+   * one does not count, because a stream would otherwise never shrink to its fair share.
+   */
   giveBack(ranMs: number, nowMs: number): boolean {
     const extra = this.#extra;
     if (extra === undefined || extra.kind === 'service' || this.#countExtra(nowMs) === 0) return false;

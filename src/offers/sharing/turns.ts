@@ -210,7 +210,7 @@ export class Turns {
   #advance(turn: Turn): void {
     const { agent, client, taker } = turn;
     const nowMs = this.#nowMs;
-    turn.updateDoubt();
+    turn.updateIsDoubtful();
     const hasAgent = mayKeepOn(agent, client) && wins(turn, this.context.claims.holds.get(agent));
     // The framework has had no chance to use an agent that a claim takes, so that agent is not counted as tried.
     if (!hasAgent) taker.triedAtMs.delete(agent);
@@ -311,7 +311,7 @@ export class Turns {
   #begin(turn: Turn): void {
     const nowMs = this.#nowMs;
     turn.sinceMs = nowMs;
-    turn.updateDoubt();
+    turn.updateIsDoubtful();
     turn.lastsUntilMs = nowMs + ANSWER_MS.held;
     turn.drainedAtMs = nowMs + this.batch.drainMsOf(turn.agent, nowMs);
     turn.completeAtMs = undefined;

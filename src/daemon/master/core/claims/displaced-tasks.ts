@@ -1,6 +1,6 @@
 /**
  * Preempts for the tasks that a framework without claims has lost to a drain or with an agent, within its role's
- * guarantee. Each check finds an agent for every such task anew, and pins the framework's turn there.
+ * guarantee. Each check searches again for an agent for every such task, and pins the framework's turn there.
  */
 import { type MayPreempt, runToEnd, searchAgent } from '../../../../offers/claims/victims.js';
 import { Resources } from '../../../../offers/resources/resources.js';
