@@ -42,7 +42,7 @@ export default class TaskLaunch extends BaseCommand {
     }),
     role: Flags.string({ summary: 'role to allocate from (*, or your only role)', helpValue: 'ROLE', default: '*' }),
     where: whereFlag,
-    gpus: Flags.integer({ summary: 'number of dedicated GPUs', helpValue: 'N', min: 1, max: 1000 }),
+    gpus: Flags.integer({ summary: 'number of dedicated GPUs', helpValue: 'N', min: 0, max: 1000 }),
     revocable: Flags.boolean({ summary: 'use revocable CPU and memory; the task is killed if they are reclaimed' }),
     instances: Flags.integer({
       summary: 'launch N copies, NAME.1 to NAME.N, each with its number in MESOCTL_INSTANCE',

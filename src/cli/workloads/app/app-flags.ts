@@ -76,7 +76,7 @@ export const appFlags = {
   priority: priorityFlag,
   'rate-limit': rateLimitFlag,
   where: whereFlag,
-  gpus: Flags.integer({ summary: 'dedicated GPUs per instance', helpValue: 'N', min: 1, max: 1000 }),
+  gpus: Flags.integer({ summary: 'dedicated GPUs per instance', helpValue: 'N', min: 0, max: 1000 }),
   'health-http': Flags.string({
     summary:
       'HTTP health check, passing on 200 to 399: /health, admin/ready; PORT is a name or number (default: the first)',

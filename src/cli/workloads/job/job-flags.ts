@@ -34,7 +34,7 @@ export const jobFlags = {
   scope: networkFlags().scope,
   'rate-limit': rateLimitFlag,
   where: whereFlag,
-  gpus: Flags.integer({ summary: 'number of dedicated GPUs', helpValue: 'N', min: 1, max: 1000 }),
+  gpus: Flags.integer({ summary: 'number of dedicated GPUs', helpValue: 'N', min: 0, max: 1000 }),
   output: Flags.string({
     char: 'o',
     summary: 'file on the agent for stdout and stderr; %j is the run, %a the index, %t the rank',

@@ -178,7 +178,7 @@ function buildDocument(
   { console }: ServicesSession,
 ) {
   const job = withJobFlags(stored ?? newJobDocument(id ?? ''), input, process.env);
-  if (stored === undefined && input.gpus !== undefined && (input.cpus ?? input.mem) === undefined)
+  if (stored === undefined && (input.gpus ?? 0) > 0 && (input.cpus ?? input.mem) === undefined)
     console.printMessage(
       `mesoctl: warning: each task gets only ${DEFAULT_CPUS} CPUs and ${DEFAULT_MEM} MB in addition to its GPUs. Set --cpus and --mem`,
     );
