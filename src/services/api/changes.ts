@@ -8,6 +8,9 @@ import { MAX_INDEXES } from '../spec/array-indexes.js';
 import { MAX_PARENTS } from '../spec/job-spec.js';
 import { stringMap } from '../spec/schemas/schema.js';
 
+const MAX_AVOIDED_HOSTS = 100;
+const MAX_HOSTNAME_LENGTH = 253;
+
 const name = z.string().min(1);
 const path = z.array(z.union([z.string(), z.int()])).describe('The keys and indexes from the root of the request.');
 const document = z.record(z.string(), z.unknown()).meta({
@@ -50,6 +53,10 @@ export const errorSchema = z.object({
         .enum(['locked', 'exists', 'version-mismatch'])
         .optional()
         .describe('Set if a deployment in progress or `if_version` caused the conflict.'),
+      lease_expired: z
+        .boolean()
+        .optional()
+        .describe('True if a job is not found because its lease expired in the last seven days. Absent before 0.5.0.'),
     }),
     try: z.array(z.string()).describe('Possible remedies.'),
   }),
@@ -335,6 +342,11 @@ export const runRequestSchema = z.strictObject({
   paused: z.boolean().optional().describe('Starts no task until the action `resume`.'),
   args: z.array(z.string()).optional().describe('Replaces the command for this run.'),
   env: stringMap.optional().describe('Adds variables for this run.'),
+  avoid_hosts: z
+    .array(name.max(MAX_HOSTNAME_LENGTH))
+    .max(MAX_AVOIDED_HOSTS)
+    .optional()
+    .describe('Keeps this run off the agents with these host names, in addition to the constraints of its job.'),
   ...batchSchemas,
   requeue: requeueSchema.describe('How often the run returns to the queue at its time limit.'),
   after: z

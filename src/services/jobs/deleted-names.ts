@@ -8,13 +8,18 @@ import type { JobSchedulerContext } from '../core/protocol/job-hooks.js';
 import type { Job, Run } from '../records/jobs.js';
 import { hostUsersOf } from '../spec/app-traits.js';
 
-/** A label can also be the name of another job, and a name with several segments can also be JOB/RUN. */
-export function recordDeletedJob({ isTemporary, spec, submission }: Job, host: JobSchedulerContext): void {
+/**
+ * A label can also be the name of another job, and a name with several segments can also be JOB/RUN. The client of a
+ * leased job needs the cause of the deletion, because it may create the job again only after an expiry.
+ */
+export function recordDeletedJob(job: Job, host: JobSchedulerContext, hasLeaseExpired?: true): void {
+  const { isTemporary, leaseSeconds, spec, submission } = job;
   const owner = { role: spec.run.role, users: hostUsersOf(spec.run) };
   const label = labelOfJob(spec);
   if (label !== undefined && submission !== undefined)
     host.recordDeletion({ kind: 'label', name: label, account: submission.account, ...owner });
-  if (isTemporary !== true && spec.id.includes('.')) host.recordDeletion({ kind: 'job', name: spec.id, ...owner });
+  if (leaseSeconds !== undefined || (isTemporary !== true && spec.id.includes('.')))
+    host.recordDeletion({ kind: 'job', name: spec.id, ...owner, ...(hasLeaseExpired && { hasLeaseExpired }) });
 }
 
 /** The id of a scheduled run is a prefix of the ids of manual runs from the same second. */

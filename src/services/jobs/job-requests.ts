@@ -351,7 +351,7 @@ function setPriority(job: Job, change: SetPriority, context: JobRequestContext):
 
 function deleteJob(
   job: Job,
-  { account, stopsRuns }: Extract<JobChange, { readonly type: 'delete-job' }>,
+  { account, hasLeaseExpired, stopsRuns }: Extract<JobChange, { readonly type: 'delete-job' }>,
   { dependencies, table, host, tracker }: JobRequestContext,
 ): JobChangeResult {
   const { spec } = job;
@@ -369,7 +369,7 @@ function deleteJob(
   }
   dependencies.jobChanged(spec.id, spec, undefined);
   host.countRole(spec.run.role, -1);
-  table.remove(spec.id, host);
+  table.remove(spec.id, host, hasLeaseExpired);
   recordInHistory(host, job, 'deleted', account);
   return { type: 'done' };
 }

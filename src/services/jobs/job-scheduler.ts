@@ -361,7 +361,7 @@ export class JobScheduler implements JobSchedulerHooks {
   /** Deletes a job whose lease has expired. While other jobs depend on it, only its runs stop, and the lease restarts. */
   #deleteAbandoned(jobId: string, host: JobSchedulerContext): void {
     host.push({ type: 'now', kind: 'log', level: 'info', message: 'the lease of a job expired', fields: { jobId } });
-    this.#apply({ type: 'delete-job', jobId, stopsRuns: true }, this.#requestContext(host));
+    this.#apply({ type: 'delete-job', jobId, stopsRuns: true, hasLeaseExpired: true }, this.#requestContext(host));
     for (const runId of [...this.#table.liveOf(jobId).keys()]) this.#tracker.stopAbandoned(runId, host);
     this.#table.jobLeases.track(jobId, this.#table.jobs.get(jobId)?.leaseSeconds, host);
   }

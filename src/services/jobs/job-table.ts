@@ -162,7 +162,7 @@ export class JobTable implements JobsView {
     if (runs.size > 0) this.#putHistory(jobId, removeFromHistory(this.#ended.get(jobId) ?? [], runs), host);
   }
 
-  remove(jobId: string, host: JobSchedulerContext): void {
+  remove(jobId: string, host: JobSchedulerContext, hasLeaseExpired?: true): void {
     for (const run of this.runsOf(jobId)) {
       for (const index of this.activeMembersOf(run.id).keys())
         publishRunChange({ ...run, state: 'stopped' }, host, index);
@@ -178,7 +178,7 @@ export class JobTable implements JobsView {
     const job = this.jobs.get(jobId);
     if (job !== undefined) {
       publishJobChange(job, host);
-      recordDeletedJob(job, host);
+      recordDeletedJob(job, host, hasLeaseExpired);
     }
     this.jobs.delete(jobId);
     this.jobLeases.track(jobId, undefined, host);

@@ -14,6 +14,8 @@ export interface Deletion extends DeletedName {
   readonly users: readonly string[];
   /** Labels only: the account that submitted the job. */
   readonly account?: string | undefined;
+  /** Jobs only: set if the job was deleted because its lease expired, and not on request. */
+  readonly hasLeaseExpired?: true | undefined;
 }
 
 /** Returns the identity of a deletion. A later deletion replaces it only if that has the same owner. */

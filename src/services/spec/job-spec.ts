@@ -45,7 +45,9 @@ export interface BatchSettings {
 }
 
 /** The settings that a single run may override. An absent key keeps the job's value. */
-export type RunSettings = BatchSettings & { readonly maxLaunchDelaySeconds?: number } & Pick<RunSpec, 'interactive'>;
+export type RunSettings = BatchSettings & { readonly maxLaunchDelaySeconds?: number } & Partial<
+    Pick<RunSpec, 'constraints' | 'interactive'>
+  >;
 
 export interface RunSpec extends ImageSettings, BatchSettings {
   readonly cmd?: string | undefined;

@@ -73,7 +73,12 @@ type JobOperation =
       /** Validates the change without applying it. Parents are not looked up, because the same file may define them. */
       readonly isDryRun?: boolean | undefined;
     }
-  | { readonly type: 'delete-job'; readonly jobId: string; readonly stopsRuns: boolean }
+  | {
+      readonly type: 'delete-job';
+      readonly jobId: string;
+      readonly stopsRuns: boolean;
+      readonly hasLeaseExpired?: true;
+    }
   | {
       readonly type: 'run-job';
       readonly jobId: string;

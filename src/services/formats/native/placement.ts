@@ -24,7 +24,7 @@ export function expandPlacement({ spread, unique, where = {} }: PlacementKeys): 
   ];
 }
 
-function expandSelector(field: string, selector: Selector): Constraint[] {
+export function expandSelector(field: string, selector: Selector): Constraint[] {
   // CLUSTER with a value compares like IS, but accepts all characters.
   if (typeof selector === 'string') return [[field, isPlainValue(selector) ? 'IS' : 'CLUSTER', selector]];
   if (Array.isArray(selector)) return [[field, 'LIKE', patternOf(selector)]];

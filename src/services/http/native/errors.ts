@@ -43,6 +43,14 @@ export function notFound(kind: 'project' | 'app' | 'job' | 'run' | 'volume', nam
   return new MesoError('NOT_FOUND', `${kind} "${name}" not found`, { suggestions });
 }
 
+/** The error for a job that was deleted because its lease expired. */
+export function leaseExpired(job: string): MesoError {
+  return new MesoError('NOT_FOUND', `job "${job}" not found: it was deleted because its lease expired`, {
+    details: { lease_expired: true },
+    suggestions: ['mesoctl job list'],
+  });
+}
+
 /** Gives an error reply the native format. Other replies are returned unchanged. */
 export function toNativeReply(reply: Reply): Reply {
   if (reply.status < 400) return reply;

@@ -32,7 +32,7 @@ import { notFound } from './errors.js';
 import type { Subject } from './observe.js';
 import { pageReply } from './pages.js';
 import { defineRoute, type NativeRoute, type RouteInput } from './route.js';
-import { requireProject } from './submit.js';
+import { jobNotFound, requireProject } from './submit.js';
 import { verdictFeedOf } from './verdict-feed.js';
 import { longPoll } from './waits.js';
 
@@ -138,7 +138,7 @@ async function replyWhenSettled(
     await longPoll(request, { server, waitMs }, (signal) => feed.untilSettled(subject, version, signal));
     resource = read();
   }
-  if (resource === undefined) throw notFound(subject.kind, name);
+  if (resource === undefined) throw subject.kind === 'job' ? jobNotFound(request, name) : notFound(subject.kind, name);
   return jsonReply(resource);
 }
 

@@ -6,6 +6,7 @@ import type { ChangeResponse, RunRequest } from '../../api/changes.js';
 import { invalidFieldsError } from '../../api/invalid-fields.js';
 import type { JobChange } from '../../core/protocol/job-protocol.js';
 import { readRunRequest } from '../../formats/metronome/batch-settings.js';
+import { expandSelector } from '../../formats/native/placement.js';
 import { LEASE, wholeAmountOf } from '../../formats/native/units.js';
 import { describeWarnings } from '../../plan/describe-plan.js';
 import { Planner, requireVersion } from '../../plan/planner.js';
@@ -89,7 +90,11 @@ export function runChangeOf({ id, run }: JobSpec, body: RunRequest): JobChange {
   const after = body.after?.map(({ job, on, run: runId }) => ({ jobId: jobIdOfName(job), runId, on }));
   const batch = readRunRequest({ ...body, after });
   if (isSpecErrors(batch)) throw invalidFieldsError(batch.errors);
-  const { args, attached, attached_ranks: attachedRanks } = body;
+  const { args, attached, attached_ranks: attachedRanks, avoid_hosts: avoided = [], interactive } = body;
+  const overrides = {
+    ...(interactive && { interactive }),
+    ...(avoided.length > 0 && { constraints: [...run.constraints, ...expandSelector('hostname', { not: avoided })] }),
+  };
   const isAttached = readsAllOutput({ attached, attachedRanks }, { ...run, ...batch.settings });
   return {
     type: 'run-job',
@@ -100,7 +105,7 @@ export function runChangeOf({ id, run }: JobSpec, body: RunRequest): JobChange {
     isSuspended: body.paused,
     leaseSeconds: wholeAmountOf(LEASE, body.lease),
     ...batch,
-    ...(body.interactive && { settings: { ...batch.settings, interactive: body.interactive } }),
+    ...(Object.keys(overrides).length > 0 && { settings: { ...batch.settings, ...overrides } }),
   };
 }
 

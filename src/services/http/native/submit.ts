@@ -16,7 +16,7 @@ import { absoluteId, jobIdOfName } from '../../spec/app-id.js';
 import type { ApiRequest } from '../api-request.js';
 import { change, type FinalChangeResult } from '../change.js';
 import { ErrorReply, jsonReply, type Reply } from '../reply.js';
-import { errorReplyOf, notFound } from './errors.js';
+import { errorReplyOf, leaseExpired, notFound } from './errors.js';
 
 export type AppsChange = Extract<ServicesChange, { readonly type: 'apps' }>;
 export type AcceptedResult = Exclude<FinalChangeResult, { readonly type: 'locked' | 'unknown' | 'refused' }>;
@@ -101,8 +101,18 @@ export function requireApp({ permissions, services }: ApiRequest, name: string):
 }
 
 /** Returns the job. Throws NOT_FOUND if it does not exist or the caller may not see it. */
-export function requireJob({ permissions, services }: ApiRequest, name: string): Job {
-  const job = services.jobs.jobs.get(jobIdOfName(name));
-  if (job !== undefined && permissions.maySee(job.spec.run)) return job;
-  throw notFound('job', name);
+export function requireJob(request: ApiRequest, name: string): Job {
+  const job = request.services.jobs.jobs.get(jobIdOfName(name));
+  if (job !== undefined && request.permissions.maySee(job.spec.run)) return job;
+  throw jobNotFound(request, name);
+}
+
+/** The error for a missing job, which says whether its lease has expired. */
+export function jobNotFound({ permissions, services }: ApiRequest, name: string): MesoError {
+  const id = jobIdOfName(name);
+  const deletion = [...services.view.deletions]
+    .filter((one) => one.kind === 'job' && one.name === id && permissions.maySeeOwner(one))
+    .sort((a, b) => a.at - b.at)
+    .at(-1);
+  return deletion?.hasLeaseExpired ? leaseExpired(name) : notFound('job', name);
 }

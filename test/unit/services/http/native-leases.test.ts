@@ -42,6 +42,37 @@ it.each([
   expect([verdict.code, lease_expired]).toEqual(['cancelled', hasExpired]);
 });
 
+it('says that a missing job has lost its lease, unless it was last deleted on request', async () => {
+  const { act, apply, as, ask, world } = await startNativePort();
+  await apply([REPORT], LEASED);
+  world.advance(60_000);
+  const replies = [
+    await act('job', REPORT.name, 'renew'),
+    await ask('GET', `jobs/${REPORT.name}`),
+    await ask('POST', 'runs', { job: REPORT.name }),
+  ];
+  const error = { code: 'NOT_FOUND', message: expect.stringContaining('lease'), details: { lease_expired: true } };
+  for (const { json } of replies) expect(json).toMatchObject({ error });
+  expect((await as('bob').act('job', REPORT.name, 'renew')).json.error.details).toEqual({});
+
+  await apply([REPORT], LEASED);
+  await ask('DELETE', `jobs/${REPORT.name}`);
+  world.advance(60_000);
+  expect((await act('job', REPORT.name, 'renew')).json.error.details).toEqual({});
+});
+
+it('keeps one run of a leased job off the given hosts, in addition to its own constraints', async () => {
+  const { apply, ask } = await startNativePort();
+  await apply([{ ...REPORT, where: { rack: 'r1' } }], LEASED);
+  const whereOf = async (avoid_hosts: readonly string[]) => {
+    const { name } = (await ask('POST', 'runs', { job: REPORT.name, avoid_hosts })).json;
+    return (await ask('GET', `runs/${name}`)).json.definition.where;
+  };
+  expect(await whereOf(['a.lan', 'b'])).toEqual({ rack: 'r1', hostname: { not: ['a.lan', 'b'] } });
+  expect(await whereOf([])).toEqual({ rack: 'r1' });
+  expect((await ask('POST', 'runs', { job: REPORT.name, avoid_hosts: [''] })).status).toBe(422);
+});
+
 it('stores no receipt for a renewal', async () => {
   const { apply, ask, dispatcher } = await startNativePort();
   await apply([{ ...REPORT, schedule: '0 3 * * *' }], LEASED);

@@ -1375,6 +1375,8 @@ struct ErrorResponseErrorDetails {
   Box<std::vector<FieldError>> fields{};
   /// Set if a deployment in progress or `if_version` caused the conflict. See ErrorResponseErrorDetailsReason.
   std::optional<std::string> reason{};
+  /// True if a job is not found because its lease expired in the last seven days. Absent before 0.5.0.
+  std::optional<bool> lease_expired{};
   Json extra{};  ///< The fields that this release does not know.
   [[nodiscard]] Json to_json() const;
   static ErrorResponseErrorDetails from_json(const Json& json);
@@ -2236,6 +2238,8 @@ struct SubmitRunRequest {
   std::optional<bool> paused{};
   /// How often the run returns to the queue at its time limit.
   std::optional<std::int64_t> requeue{};
+  /// Keeps this run off the agents with these host names, in addition to the constraints of its job.
+  Box<std::vector<std::string>> avoid_hosts{};
   Json extra{};  ///< The fields that this release does not know.
   [[nodiscard]] Json to_json() const;
   static SubmitRunRequest from_json(const Json& json);

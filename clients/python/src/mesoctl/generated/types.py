@@ -1032,6 +1032,8 @@ class ErrorResponseErrorDetails(TypedDict):
     """Every invalid value."""
     reason: NotRequired[ErrorResponseErrorDetailsReason]
     """Set if a deployment in progress or `if_version` caused the conflict."""
+    lease_expired: NotRequired[bool]
+    """True if a job is not found because its lease expired in the last seven days. Absent before 0.5.0."""
 
 _ErrorResponseError = TypedDict("_ErrorResponseError", {"try": list[str]})
 class ErrorResponseError(_ErrorResponseError):
@@ -1621,6 +1623,8 @@ class SubmitRunRequest(TypedDict):
     """Replaces the command for this run."""
     env: NotRequired[Mapping[str, str]]
     """Adds variables for this run."""
+    avoid_hosts: NotRequired[list[str]]
+    """Keeps this run off the agents with these host names, in addition to the constraints of its job."""
     array: NotRequired[str]
     max_failures: NotRequired[int]
     nodes: NotRequired[int]
@@ -1829,6 +1833,8 @@ class RunOptions(TypedDict):
     """Replaces the command for this run."""
     env: NotRequired[Mapping[str, str]]
     """Adds variables for this run."""
+    avoid_hosts: NotRequired[list[str]]
+    """Keeps this run off the agents with these host names, in addition to the constraints of its job."""
     array: NotRequired[str]
     max_failures: NotRequired[int]
     nodes: NotRequired[int]

@@ -2291,6 +2291,8 @@ public final class Types {
     /** Set if a deployment in progress or <code>if_version</code> caused the conflict. */
     public ErrorResponseErrorDetailsReason reason() { return readField("reason", enumOf(ErrorResponseErrorDetailsReason.UNRECOGNIZED)); }
     public String reasonAsString() { return readField("reason", STRING); }
+    /** True if a job is not found because its lease expired in the last seven days. Absent before 0.5.0. */
+    public Boolean leaseExpired() { return readField("lease_expired", BOOLEAN); }
   }
 
   public static final class ErrorResponseError extends JsonObject {
@@ -3226,6 +3228,12 @@ public final class Types {
     public SubmitRunRequest env(Map<String, String> value) { set("env", value); return this; }
     /** Adds variables for this run. */
     public SubmitRunRequest putEnv(String key, String value) { setEntry("env", key, value); return this; }
+    /** Keeps this run off the agents with these host names, in addition to the constraints of its job. */
+    public List<String> avoidHosts() { return readField("avoid_hosts", listOf(STRING)); }
+    /** Keeps this run off the agents with these host names, in addition to the constraints of its job. */
+    public SubmitRunRequest avoidHosts(List<String> value) { set("avoid_hosts", value); return this; }
+    /** Keeps this run off the agents with these host names, in addition to the constraints of its job. */
+    public SubmitRunRequest addAvoidHosts(String value) { appendItem("avoid_hosts", value); return this; }
     public String array() { return readField("array", STRING); }
     public SubmitRunRequest array(String value) { set("array", value); return this; }
     public Long maxFailures() { return readField("max_failures", LONG); }
