@@ -68,11 +68,11 @@ export class EngineCluster extends TeamCluster {
     rmdirSync(this.#cache);
   }
 
-  /** Creates a team that may run engines, and logs in its member. */
-  async addTeam(name: string, member: User): Promise<void> {
+  /** Creates a team that may run engines, and logs in its members. */
+  async addTeam(name: string, ...members: readonly User[]): Promise<void> {
     const paths = [...this.#hostPaths.map((path) => ({ path })), { path: this.sharedDir, writable: true }];
     const policy = { networks: ['host'], without_image: true, host_paths: paths };
-    await this.setTeam(name, { members: { operate: [member], view: [VIEWER] }, policy });
+    await this.setTeam(name, { members: { operate: [...members], view: [VIEWER] }, policy });
   }
 
   /** Translates a path below TEST_CACHE to one that tasks can read, with or without the image. */
@@ -103,10 +103,10 @@ export class EngineCluster extends TeamCluster {
     return items.filter(({ state }) => ['waiting', 'starting', 'running'].includes(state));
   }
 
-  /** Preempts all of the team's preemptible tasks with a gang that needs every CPU, and waits until it has ended. */
+  /** Preempts all of the team's preemptible tasks with an urgent gang that needs every CPU, and waits until it has ended. */
   async preemptAll(): Promise<void> {
     const size = ['--nodes', `${this.agents.length}`, '--cpus', `${AGENT_CPUS}`];
-    await this.output(MEMBER, 'job', 'run', 'urgent', ...size, '--timeout', '3m', '--', 'true');
+    await this.output(MEMBER, 'job', 'run', 'urgent', ...size, '--priority', '60', '--timeout', '3m', '--', 'true');
   }
 
   /** Kills the master, restarts it once `whileDown` has resolved, and waits until it schedules again. */
