@@ -19,6 +19,8 @@ const OCLIF_FOLDER = /^.*@oclif[\\/]core[\\/]lib[\\/]/;
 const OCLIF_PATCHES = {
   // The version check loads semver, and then gives up because the bundle lacks oclif's package.json.
   'index.js': [['\ncheckNodeVersion();\n', '\n']],
+  // The help class has no themes, and looking for the user's theme file would start Node's thread pool.
+  'config/config.js': [['this.theme = await this.loadTheme();', '']],
   // Detecting WSL loads child_process and reads /proc, only to name the platform in --version.
   'util/os.js': [[`(await import('wsl-utils')).isWsl`, 'process.env.WSL_DISTRO_NAME']],
 };

@@ -17,7 +17,13 @@ import {
 import { connect, isIP, Socket } from 'node:net';
 import { join } from 'node:path';
 import type { Duplex } from 'node:stream';
-import { connect as connectTls, createSecureContext, type SecureContext, type SecureContextOptions } from 'node:tls';
+import {
+  connect as connectTls,
+  createSecureContext,
+  rootCertificates,
+  type SecureContext,
+  type SecureContextOptions,
+} from 'node:tls';
 import { urlToHttpOptions } from 'node:url';
 import type { Address } from './address.js';
 import type { SocketEndpoint } from './socket-endpoint.js';
@@ -26,8 +32,10 @@ import { isPlaintextServerError, type TlsTrustConfig, tlsVerificationFor } from 
 /** Maximum length of a Unix socket path. */
 const MAX_PATH_BYTES = 107;
 
-/** Node's built-in root CAs. */
-export { rootCertificates } from 'node:tls';
+/** Returns Node's built-in root CAs. A re-export would load TLS in every command. */
+export function builtInCertificates(): readonly string[] {
+  return rootCertificates;
+}
 
 /**
  * Starts a TCP connection, with TLS if `trust` is given. TLS writes are buffered until the server is verified; if

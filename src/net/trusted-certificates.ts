@@ -4,7 +4,7 @@
  */
 import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import { type ExternalTlsOptions, rootCertificates } from './dial.js';
+import { builtInCertificates, type ExternalTlsOptions } from './dial.js';
 
 /** CA bundle paths of common Linux distributions. */
 const BUNDLES = ['/etc/ssl/certs/ca-certificates.crt', '/etc/pki/tls/certs/ca-bundle.crt', '/etc/ssl/ca-bundle.pem'];
@@ -29,7 +29,7 @@ function readAll(
   // A directory usually repeats the bundle, under two names for each certificate.
   const others = [...new Set(paths.flatMap(textOf))].filter((text) => bundle?.includes(text) !== true);
   if (bundle !== undefined) return [bundle, ...others];
-  return others.length === 0 ? undefined : [...rootCertificates, ...others];
+  return others.length === 0 ? undefined : [...builtInCertificates(), ...others];
 }
 
 /** Returns the sorted paths in a directory, or none if it cannot be read. */

@@ -46,8 +46,10 @@ export const ERASE_LINE = '\r\u001b[K';
 
 export function openConsole(
   options: ConsoleOptions = {},
-  { stdin, stdout, stderr }: Pick<NodeJS.Process, 'stdin' | 'stdout' | 'stderr'> = process,
+  streams: Pick<NodeJS.Process, 'stdin' | 'stdout' | 'stderr'> = process,
 ): Console {
+  // Node opens stdin on first use, which takes milliseconds that most commands need not spend.
+  const { stdout, stderr } = streams;
   const isTerminal = stdout.isTTY === true;
   const isQuiet = options.quiet === true;
   const isMoving = !isPlain(process.env);
@@ -68,9 +70,13 @@ export function openConsole(
     },
     color,
     isTerminal,
-    canPrompt: stdin.isTTY === true && stderr.isTTY === true,
+    get canPrompt() {
+      return stderr.isTTY === true && streams.stdin.isTTY === true;
+    },
     canAnimate: stderr.isTTY === true && !isQuiet && isMoving,
-    canRepaint: isTerminal && stdin.isTTY === true && isMoving,
+    get canRepaint() {
+      return isTerminal && isMoving && streams.stdin.isTTY === true;
+    },
     print: (data) =>
       new Promise((resolve) => {
         // A closed pipe raises the stream's error event, on which `main` exits.

@@ -1,7 +1,7 @@
 /** Reads Docker's `certs.d`. In the directory of a host, `*.crt` are CAs, and `NAME.cert` with `NAME.key` is a client certificate. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { type ExternalTlsOptions, rootCertificates } from '../../../net/dial.js';
+import { builtInCertificates, type ExternalTlsOptions } from '../../../net/dial.js';
 import { listDirectory, trustedCertificates } from '../../../net/trusted-certificates.js';
 import { describeSystemError } from '../../util/system-error.js';
 import { ImageFailure } from '../image-source.js';
@@ -15,7 +15,7 @@ export function readRegistryTls(certsDir: string | undefined, hosts: readonly st
   const ca = paths.filter((path) => path.endsWith('.crt')).flatMap((path) => readPem(path) ?? []);
   const certPath = paths.find((path) => path.endsWith('.cert'));
   const [cert, key] = certPath === undefined ? [] : [certPath, certPath.replace(/\.cert$/, '.key')].map(readPem);
-  return { ca: [...(system.ca ?? rootCertificates), ...ca], client: cert && key ? { cert, key } : undefined };
+  return { ca: [...(system.ca ?? builtInCertificates()), ...ca], client: cert && key ? { cert, key } : undefined };
 }
 
 /**
