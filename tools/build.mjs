@@ -1,14 +1,13 @@
-// Builds a checkout: the bundle in dist/, its V8 code cache, the web UI, the manual, the SDK types, the supervisor and the
-// oclif manifest. Runs at `npm install` (prepare) and before tests, and does nothing if the inputs are unchanged. It must
-// never need the network.
+// Builds a checkout: the bundle in dist/, the web UI, the manual, the SDK types, the supervisor and the oclif manifest.
+// Runs at `npm install` (prepare) and before tests, and does nothing if the inputs are unchanged. It must never need the
+// network.
 import { spawn, spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { once } from 'node:events';
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { bundle, WORKERS } from './bundle.mjs';
-import { writeCodeCache } from './code-cache.mjs';
+import { bundle } from './bundle.mjs';
 import { buildManual } from './manual/build.mjs';
 import { buildWeb } from './web.mjs';
 
@@ -43,7 +42,6 @@ function fingerprint(commit) {
   const own = [
     'tools/build.mjs',
     'tools/bundle.mjs',
-    'tools/code-cache.mjs',
     'tools/common-js.mjs',
     'tools/ink/patches.mjs',
     'tools/ink/row-output.mjs',
@@ -76,7 +74,6 @@ async function buildProgram() {
   await run('the oclif manifest', [join(root, 'node_modules/oclif/bin/run.js'), 'manifest']);
   // Every command parses the manifest, a third of which is indentation.
   writeFileSync(manifest, JSON.stringify(JSON.parse(readFileSync(manifest, 'utf8'))));
-  await writeCodeCache(WORKERS).catch((error) => console.error(`build: commands will start slower: ${error.message}`));
   return files;
 }
 

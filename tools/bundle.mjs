@@ -135,7 +135,7 @@ const programEntries = [...PROGRAM, ...sources.filter((name) => name.startsWith(
 );
 
 /** The workers that are bundled as CommonJS, by their paths below src/ and dist/ without an extension. */
-export const WORKERS = sources
+const WORKERS = sources
   .filter((name) => name.endsWith('-worker.ts') && !MODULES.includes(name))
   .map((name) => name.slice(0, -'.ts'.length));
 
@@ -156,8 +156,7 @@ export async function bundle({ entries, outdir = join(root, 'dist'), outbase = s
     }),
     ...(entries === undefined
       ? [
-          bundleProgram(outdir, programEntries),
-          bundleProgram(outdir, [{ in: 'tools/app-list-main.mjs', out: 'cli/app-list-main' }], 'app-list-'),
+          bundleProgram(outdir),
           bundleSingleFiles(outdir, ['cli/start'], { hasDynamicImport: true }),
           bundleSingleFiles(outdir, WORKERS, { hasDynamicImport: false }),
           bundleWorkerLoaders(outdir),
@@ -171,13 +170,13 @@ export async function bundle({ entries, outdir = join(root, 'dist'), outbase = s
 /**
  * esbuild supports code splitting only for ES modules, so the chunks are built as such and then converted to CommonJS.
  */
-async function bundleProgram(outdir, entryPoints, chunkPrefix = '') {
+async function bundleProgram(outdir) {
   const result = await build({
     ...COMMON,
-    entryPoints,
+    entryPoints: programEntries,
     outbase: src,
     outdir,
-    chunkNames: `shared/[name]-${chunkPrefix}[hash]`,
+    chunkNames: 'shared/[name]-[hash]',
     outExtension: { '.js': '.cjs' },
     write: false,
     plugins: [staticPackages, sourceRewrites, lazyPackages, lazyOclifImports, topUiApart],

@@ -1,17 +1,8 @@
 /** Tests that the program uses its V8 code cache to start quickly, and also starts without the cache. */
 import { spawnSync } from 'node:child_process';
-import {
-  cpSync,
-  mkdtempSync,
-  readdirSync,
-  readFileSync,
-  renameSync,
-  rmSync,
-  symlinkSync,
-  writeFileSync,
-} from 'node:fs';
+import { cpSync, mkdtempSync, readFileSync, renameSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { join, relative } from 'node:path';
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
 import { findCommandId } from '../../src/cli/known-config.js';
 import { freePorts } from '../harness/cluster.mjs';
@@ -21,72 +12,77 @@ import { projectRoot } from '../harness/process.mjs';
 let home: string;
 beforeAll(() => {
   home = mkdtempSync(join(tmpdir(), 'mesoctl-start-'));
-  const filter = (path: string) => !path.startsWith(join(projectRoot, 'dist/test'));
+  const filter = (path: string) => !['dist/test', 'dist/.code-cache'].includes(relative(projectRoot, path));
   for (const name of ['bin', 'dist', 'package.json', 'oclif.manifest.json'])
     cpSync(join(projectRoot, name), join(home, name), { recursive: true, filter });
   symlinkSync(join(projectRoot, 'node_modules'), join(home, 'node_modules'));
 });
 afterAll(() => rmSync(home, { recursive: true }));
 
-/** A script that prints the code cache result of each file: false if accepted, true if rejected, null if missing. */
-const COUNTING = `
-  const { scripts, start } = await import(process.argv[1]);
-  process.on('exit', () => console.error(JSON.stringify([...scripts.values()].map((one) => one.cachedDataRejected ?? null))));
-  process.argv.splice(1, 1, 'mesoctl', 'task', 'list', '--help');
-  await start();`;
+/** Prints which built-in modules were loaded, and for each file whether V8 took its code from a cache. */
+const PROBE = `
+  const { Script } = require('node:vm');
+  const { runInThisContext } = Script.prototype;
+  const isCached = [];
+  Script.prototype.runInThisContext = function () {
+    isCached.push(this.cachedDataRejected === false);
+    return runInThisContext.call(this);
+  };
+  process.on('exit', () => console.error('\\n' + JSON.stringify({ isCached, builtins: process.moduleLoadList })));`;
 
-function start(): { readonly help: string; readonly refused: ReadonlySet<boolean | null> } {
-  const args = ['--input-type=module', '-e', COUNTING, join(home, 'dist/cli/start.cjs')];
-  const { stdout, stderr } = spawnSync(process.execPath, args, { encoding: 'utf8' });
-  return { help: stdout.split('\n', 1)[0] ?? '', refused: new Set(JSON.parse(stderr)) };
+interface Start {
+  readonly stdout: string;
+  readonly isCached: ReadonlySet<boolean>;
+  readonly builtins: readonly string[];
 }
 
-it('the CLI starts with a valid, a corrupt or a missing V8 code cache', () => {
-  const help = 'List tasks: problems first, then newest.';
-  expect(start()).toEqual({ help, refused: new Set([false]) });
-  const kept = readdirSync(join(home, 'dist'), { recursive: true, encoding: 'utf8' }).filter((name) =>
-    name.endsWith('.code'),
-  );
-  for (const name of kept) writeFileSync(join(home, 'dist', name), 'of another version');
-  expect(start()).toEqual({ help, refused: new Set([true]) });
-  for (const name of kept) rmSync(join(home, 'dist', name));
-  expect(start()).toEqual({ help, refused: new Set([null]) });
-});
+function runNode(args: readonly string[]): Start {
+  const probe = join(home, 'cache-probe.cjs');
+  writeFileSync(probe, PROBE);
+  const { stdout, stderr } = spawnSync(process.execPath, ['-r', probe, ...args], {
+    encoding: 'utf8',
+    env: { HOME: home },
+  });
+  const { builtins, isCached } = JSON.parse(stderr.trimEnd().split('\n').at(-1) ?? '');
+  return { stdout, isCached: new Set(isCached), builtins };
+}
 
-it('V8 accepts the code cache of a worker thread and of the services process', () => {
-  const script = `
-    const { Script } = await import('node:vm');
-    Script.prototype.runInThisContext = function () {
-      console.log(this.cachedDataRejected);
-      return () => undefined;
-    };
-    await import(process.argv[1]);`;
-  const isRejected = (name: string, ...flags: readonly string[]) => {
-    const args = [...flags, '--input-type=module', '-e', script, join(projectRoot, `dist/${name}.js`)];
-    return spawnSync(process.execPath, args, { encoding: 'utf8' }).stdout;
-  };
-  expect(isRejected('raft/node/raft-worker')).toBe('false\n');
-  expect(isRejected('services/services-worker', '--max-old-space-size=6000', '--max-semi-space-size=32')).toBe(
-    'false\n',
-  );
-});
+const start = (...args: readonly string[]) => runNode([join(home, 'bin/run.js'), ...args]);
+const [NONE, ALL] = [new Set([false]), new Set([true])];
 
-it('app list has a code cache for every file, and contacts a master without loading unused built-in modules', async () => {
-  const script = `
-    const { scripts, start } = await import(process.argv[1]);
-    const uncached = () => [...scripts].filter(([, one]) => one.cachedDataRejected !== false).map(([path]) => path);
-    process.on('exit', () => console.log(JSON.stringify({ uncached: uncached(), builtins: process.moduleLoadList })));
-    process.argv.splice(1, 1, 'mesoctl', 'app', 'list', '--master', '127.0.0.1:' + process.env.PORT, '--timeout', '100ms');
-    await start();`;
-  const args = ['--input-type=module', '-e', script, join(projectRoot, 'dist/cli/start.cjs')];
+it('the first run of a command writes the code cache that the second uses, without loading unused built-in modules', async () => {
   const [port] = await freePorts(1);
-  const { stdout } = spawnSync(process.execPath, args, { encoding: 'utf8', env: { HOME: home, PORT: `${port}` } });
-  const { builtins, uncached } = JSON.parse(stdout);
-  expect(uncached).toEqual([]);
-  expect(builtins).toContain('NativeModule http');
-  expect(builtins).not.toContain('NativeModule tls');
-  expect(builtins).not.toContain('NativeModule readline');
-  expect(builtins).not.toContain('NativeModule child_process');
+  for (const noun of ['task', 'app']) {
+    const list = () => start(noun, 'list', '--master', `127.0.0.1:${port}`, '--timeout', '100ms');
+    expect(list().isCached).toContain(false);
+    const { builtins, isCached } = list();
+    expect(isCached).toEqual(ALL);
+    expect(builtins).toContain('NativeModule http');
+    for (const unused of ['tls', 'crypto', 'readline', 'child_process'])
+      expect(builtins).not.toContain(`NativeModule ${unused}`);
+  }
+});
+
+it('a worker thread and the services process use the code cache of their first start, whatever their heap limits', () => {
+  const load = (name: string, ...flags: readonly string[]) => {
+    // A worker stops with an error outside its daemon, so its top level is not run.
+    const skip = `require('node:vm').Script.prototype.runInThisContext = ((run) => function () {
+      run.call(this);
+      return () => undefined;
+    })(require('node:vm').Script.prototype.runInThisContext);
+    import(process.argv[1]);`;
+    return runNode([...flags, '-e', skip, join(home, `dist/${name}.js`)]).isCached;
+  };
+  expect([load('raft/node/raft-worker'), load('raft/node/raft-worker')]).toEqual([NONE, ALL]);
+  expect(load('services/services-worker', '--max-old-space-size=3000')).toEqual(NONE);
+  expect(load('services/services-worker', '--max-old-space-size=6000', '--max-semi-space-size=32')).toEqual(ALL);
+});
+
+it("a command that changes V8's flags leaves a code cache that the next command can use", () => {
+  rmSync(join(home, 'dist/.code-cache'), { recursive: true, force: true });
+  // The command changes a flag before it rejects the address.
+  start('emulate', '--master', 'no:address');
+  expect(start('--version').isCached).toEqual(ALL);
 });
 
 it('every command of the manifest is found by its file, and other words are not', () => {

@@ -8,11 +8,8 @@ import { copyDocuments } from './documents.mjs';
 import { fetchPinned } from './pinned.mjs';
 import { copy, listFiles, readJson, root, run, write, writeJson } from './shell.mjs';
 
-/**
- * Files in dist/ to exclude. The V8 code cache (`.code`) is specific to a Node version and CPU, and is not
- * reproducible.
- */
-const NOT_RELEASED = /^(test|supervisor)\/|(^|\/)\.|\.code$|\.d\.ts$/;
+/** Files in dist/ to exclude. Among the hidden ones is the V8 code cache, which is not reproducible. */
+const NOT_RELEASED = /^(test|supervisor)\/|(^|\/)\.|\.d\.ts$/;
 
 /**
  * Resolves with:

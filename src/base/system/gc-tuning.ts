@@ -1,6 +1,7 @@
 /** The V8 settings of a master and of its services process. heap-flags.ts chooses their heap limits. */
 import { PerformanceObserver } from 'node:perf_hooks';
-import { getHeapStatistics, setFlagsFromString } from 'node:v8';
+import { getHeapStatistics } from 'node:v8';
+import { setV8Flag } from './v8-flags.js';
 
 /** The flags, ordered by the heap size from which each applies. */
 const FLAGS_BY_HEAP_SIZE = [
@@ -21,7 +22,7 @@ export function tuneGcAsHeapGrows(): void {
     const heapMib = getHeapStatistics().total_heap_size / 2 ** 20;
     for (const setting of pending) {
       if (heapMib < setting.fromMib) return;
-      setFlagsFromString(setting.flag);
+      setV8Flag(setting.flag);
       pending.delete(setting);
     }
     observer.disconnect();

@@ -4,8 +4,13 @@
  */
 import { fileURLToPath } from 'node:url';
 import { isMainThread } from 'node:worker_threads';
-import { loadFile } from './cached-code.js';
+import { CachedCodeLoader } from './cached-code.js';
 import { resetHeapFlags } from './heap-flags.js';
 
 if (isMainThread) resetHeapFlags([...process.execArgv, ...(process.env.NODE_OPTIONS ?? '').split(' ')]);
-loadFile(fileURLToPath(import.meta.url).replace(/\.js$/, '.cjs'));
+const dist = fileURLToPath(import.meta.url.slice(0, import.meta.url.lastIndexOf('/dist/') + '/dist/'.length));
+// The environment of a worker process may be a task's, whose paths the agent's workers must not use.
+const loader = new CachedCodeLoader(dist, isMainThread ? {} : process.env);
+loader.load(fileURLToPath(import.meta.url).replace(/\.js$/, '.cjs'));
+// A worker may drop its privileges at its first message, and most workers are killed instead of exiting.
+loader.save({ isComplete: true });

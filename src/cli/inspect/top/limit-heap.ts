@@ -1,6 +1,7 @@
 /** Keeps the heap of a long-running `top` close to its live data. `test/bench/top.ts --memory` measures the effect. */
 import { constants, type PerformanceEntry, PerformanceObserver } from 'node:perf_hooks';
-import { getHeapSpaceStatistics, setFlagsFromString } from 'node:v8';
+import { getHeapSpaceStatistics } from 'node:v8';
+import { setV8Flag } from '../../../base/system/v8-flags.js';
 
 type GcEntry = PerformanceEntry & { readonly detail?: { readonly kind: number } };
 
@@ -17,11 +18,11 @@ const MAX_UNUSED_BYTES = 32 * 2 ** 20;
  * Call this after loading modules, because V8 rejects code caches once its flags have changed.
  */
 export function limitHeapGrowth(): void {
-  setFlagsFromString(`--heap-growing-percent=${HEAP_GROWTH_PERCENT}`);
+  setV8Flag(`--heap-growing-percent=${HEAP_GROWTH_PERCENT}`);
   new PerformanceObserver((list) => {
     const collections: readonly GcEntry[] = list.getEntries();
     if (collections.some(({ detail }) => detail?.kind === constants.NODE_PERFORMANCE_GC_MAJOR))
-      setFlagsFromString(isOldSpaceFragmented() ? '--optimize-for-size' : '--no-optimize-for-size');
+      setV8Flag(isOldSpaceFragmented() ? '--optimize-for-size' : '--no-optimize-for-size');
   }).observe({ type: 'gc' });
 }
 

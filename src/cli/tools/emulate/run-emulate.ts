@@ -3,13 +3,13 @@
  * results.
  */
 
-import { setFlagsFromString } from 'node:v8';
 import { MesoError } from '../../../base/error.js';
 import { seededRandom } from '../../../base/random.js';
 import { isRejection } from '../../../base/rejection.js';
 import { systemClock } from '../../../base/system/clock.js';
 import { findOpenFileLimit } from '../../../base/system/open-files.js';
 import { systemRandom } from '../../../base/system/random.js';
+import { setV8Flag } from '../../../base/system/v8-flags.js';
 import { formatCount, formatCountWithNoun } from '../../../base/text/format.js';
 import { sh } from '../../../base/text/shell-word.js';
 import { OperatorClient } from '../../../client/operator-client.js';
@@ -30,7 +30,7 @@ const DEFAULT_OPEN_FILES = 1024;
 /** Runs a single emulation or a scale sweep and returns the exit status. */
 export async function runEmulate(options: EmulateOptions): Promise<number> {
   // Keeps short-lived messages out of the old generation, as in a master (src/base/system/gc-tuning.ts).
-  setFlagsFromString('--no-allocation-site-pretenuring');
+  setV8Flag('--no-allocation-site-pretenuring');
   const console = openConsole({ quiet: options.quiet });
   const shutdown = new AbortController();
   const setup: EmulationSetup = {
