@@ -355,6 +355,11 @@ export const runRequestSchema = z.strictObject({
         job: name,
         run: name.optional().describe('The default is the newest run of the job.'),
         on: z.enum(['success', 'failure', 'any']).default('success'),
+        group: z
+          .int()
+          .min(0)
+          .optional()
+          .describe('Joins the conditions on `failure` with this number: all their runs must end, and one must fail.'),
       }),
     )
     .max(MAX_PARENTS)

@@ -51,7 +51,9 @@ export function unknownParentRunMessage(runId: string): string {
 export function applyParentOutcome(run: Run, parent: Run, now: number): Run {
   if (run.blockedBy === undefined || isRunFinished(run)) return run;
   const outcome = parent.state === 'succeeded' ? 'success' : 'failure';
-  const blockedBy = run.blockedBy.filter(({ on, runId }) => runId !== parent.id || (on !== 'any' && on !== outcome));
+  const blockedBy = resolveGroups(run.blockedBy, parent).filter(
+    ({ on, runId }) => runId !== parent.id || (on !== 'any' && on !== outcome),
+  );
   if (blockedBy.length === 0)
     return { ...run, blockedBy: undefined, notBefore: now, startBy: now + run.spec.run.maxLaunchDelaySeconds * 1000 };
   const unmet = blockedBy.find(({ runId }) => runId === parent.id);
@@ -62,9 +64,24 @@ export function applyParentOutcome(run: Run, parent: Run, now: number): Run {
 }
 
 /**
+ * Applies the outcome of `parent` to its groups of conditions on failure. After a failure, the group's other runs only
+ * have to end. A success leaves the group, unless it is the last of it.
+ */
+function resolveGroups(conditions: readonly RunCondition[], parent: Run): readonly RunCondition[] {
+  return conditions.flatMap((condition) => {
+    const { group, jobId, on, runId } = condition;
+    if (group === undefined || on !== 'failure') return condition;
+    const members = conditions.filter((one) => one.group === group && one.on === on);
+    if (!members.some((one) => one.runId === parent.id)) return condition;
+    if (parent.state !== 'succeeded') return { jobId, runId, on: 'any' };
+    return runId === parent.id && members.some((one) => one.runId !== runId) ? [] : condition;
+  });
+}
+
+/**
  * Returns the conditions for the retry of a run that ended while it was blocked. They refer to the newest run of each
  * other job, because the user has usually retried that job first.
  */
 export function conditionsOfRetry({ blockedBy = [], jobId: ownId }: Run): readonly RequestedRunCondition[] {
-  return blockedBy.filter(({ jobId }) => jobId !== ownId).map(({ jobId, on }) => ({ jobId, on }));
+  return blockedBy.filter(({ jobId }) => jobId !== ownId).map(({ runId: _, ...condition }) => condition);
 }

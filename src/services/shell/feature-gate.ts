@@ -222,6 +222,6 @@ function featuresOfJobChange(change: JobChange, job: JobSpec | undefined): reado
   if (change.type === 'change-run') return change.action === 'resume' ? [] : [RUN_CHANGES_FEATURE];
   if (change.type === 'set-priority') return ['priority'];
   if (change.type !== 'run-job' || job === undefined) return [];
-  const features = newFeaturesOfRun({ ...job, run: { ...job.run, ...change.settings } }, change.after !== undefined);
+  const features = newFeaturesOfRun({ ...job, run: { ...job.run, ...change.settings } }, change.after);
   return change.isSuspended ? [...features, RUN_CHANGES_FEATURE] : features;
 }

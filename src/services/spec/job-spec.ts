@@ -151,4 +151,6 @@ export interface RunCondition {
   readonly jobId: string;
   readonly runId: string;
   readonly on: 'success' | 'failure' | 'any';
+  /** Joins conditions on `failure`: their runs must all end, and one failure suffices. Releases before 0.5.0 ignore it. */
+  readonly group?: number | undefined;
 }

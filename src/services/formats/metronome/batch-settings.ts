@@ -38,6 +38,7 @@ const conditionSchema = lenientSchemaFactory.fields({
   jobId: nonEmptyText,
   runId: nonEmptyText.optional(),
   on: z.enum(['success', 'failure', 'any']).default('success'),
+  group: z.int().min(0).optional(),
 });
 const runRequestSchema = lenientSchemaFactory.fields({
   ...batchSchemas,

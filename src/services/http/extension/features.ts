@@ -47,7 +47,7 @@ export async function listUsedFeatures({
     add(job.spec.id, job.spec.run, newFeaturesOfJob(job.spec));
     for (const run of jobs.runsOf(job.spec.id))
       add(run.jobId, run.spec.run, [
-        ...newFeaturesOfRun(run.spec, isRunBlocked(run)),
+        ...newFeaturesOfRun(run.spec, isRunBlocked(run) ? run.blockedBy : []),
         ...(run.stoppedIndexes ? [STOPPED_INDEXES_FEATURE] : []),
         ...(!isRunFinished(run) && (run.hold || run.exemptions || run.ending === 'requeued')
           ? [RUN_CHANGES_FEATURE]

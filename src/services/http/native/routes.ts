@@ -48,6 +48,7 @@ const INFO: InfoResource = {
     'run-changes',
     'file-access',
     'storage-classes',
+    'condition-groups',
     'avoid-hosts',
   ],
 };

@@ -87,7 +87,7 @@ function rejectTakenName({ permissions, services }: ApiRequest, id: string): voi
 }
 
 export function runChangeOf({ id, run }: JobSpec, body: RunRequest): JobChange {
-  const after = body.after?.map(({ job, on, run: runId }) => ({ jobId: jobIdOfName(job), runId, on }));
+  const after = body.after?.map(({ job, run: runId, ...outcome }) => ({ jobId: jobIdOfName(job), runId, ...outcome }));
   const batch = readRunRequest({ ...body, after });
   if (isSpecErrors(batch)) throw invalidFieldsError(batch.errors);
   const { args, attached, attached_ranks: attachedRanks, avoid_hosts: avoided = [], interactive } = body;

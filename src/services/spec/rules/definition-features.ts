@@ -10,7 +10,13 @@ import { usesCsiVolumes } from '../csi-volume.js';
 import { APP_FIELDS, type Field, fieldsWith, JOB_FIELDS, RUN_FIELDS } from '../fields.js';
 import { hasBuiltInSettings } from '../images/docker-requirements.js';
 import { INSTANCE_PLACEHOLDER, imageOptionsOfParameters } from '../images/image-options.js';
-import { ENV_FILE_VARIABLE, type JobSpec, type RunSpec, SUBMIT_DIR_VARIABLE } from '../job-spec.js';
+import {
+  ENV_FILE_VARIABLE,
+  type JobSpec,
+  type RequestedRunCondition,
+  type RunSpec,
+  SUBMIT_DIR_VARIABLE,
+} from '../job-spec.js';
 import type { ProjectSpec, ProjectVolume } from '../project-spec.js';
 import { hasFileOwners, hasFiles, hidesDirectory } from '../secrets/file-map.js';
 import { secretReferencesOf } from '../secrets/secret-references.js';
@@ -35,6 +41,7 @@ export const PROJECTS_FEATURE = 'project releases';
 export const STOPPED_INDEXES_FEATURE = 'stopping single indexes';
 export const RUN_CHANGES_FEATURE = 'changes of active runs';
 const RUN_CONDITIONS_FEATURE = 'dependencies between runs';
+const CONDITION_GROUPS_FEATURE = '--after-failure for several runs';
 
 const FIELD_FEATURES = [
   ...fieldFeatures(APP_FIELDS, (name) => ({ isUsedBy: (spec) => isSet(spec[name]) })),
@@ -80,6 +87,7 @@ const ORDERED_FEATURES: readonly DefinitionFeature[] = [
     isUsedByJob: ({ env }, job) => ENV_FILE_VARIABLE in env || labelOfJob(job) !== undefined,
   },
   { name: 'CSI volumes', level: 8, isUsedBy: usesCsiVolumes },
+  { name: CONDITION_GROUPS_FEATURE, level: 8 },
 ];
 const DEFINITION_FEATURES = [...new Set<DefinitionFeature>([...ORDERED_FEATURES, ...FIELD_FEATURES])];
 
@@ -111,9 +119,13 @@ export function newFeaturesOfJob(job: JobSpec): readonly string[] {
   return DEFINITION_FEATURES.filter((feature) => feature.isUsedByJob?.(job.run, job)).map(({ name }) => name);
 }
 
-/** `spec` includes the run's own settings. */
-export function newFeaturesOfRun(spec: JobSpec, isBlocked: boolean): readonly string[] {
-  return [...newFeaturesOfJob(spec), ...(isBlocked ? [RUN_CONDITIONS_FEATURE] : [])];
+/** `spec` includes the run's own settings. `conditions` are those that block it. */
+export function newFeaturesOfRun(spec: JobSpec, conditions: readonly RequestedRunCondition[] = []): readonly string[] {
+  return [
+    ...newFeaturesOfJob(spec),
+    ...(conditions.length > 0 ? [RUN_CONDITIONS_FEATURE] : []),
+    ...(conditions.some(({ group }) => group !== undefined) ? [CONDITION_GROUPS_FEATURE] : []),
+  ];
 }
 
 /** Earlier releases apply these parameters only to containers of type DOCKER. */

@@ -2196,6 +2196,8 @@ struct SubmitRunRequestAfter {
   std::optional<std::string> run{};
   /// The default is `success`. See SubmitRunRequestAfterOn.
   std::optional<std::string> on{};
+  /// Joins the conditions on `failure` with this number: all their runs must end, and one must fail.
+  std::optional<std::int64_t> group{};
   Json extra{};  ///< The fields that this release does not know.
   [[nodiscard]] Json to_json() const;
   static SubmitRunRequestAfter from_json(const Json& json);

@@ -1599,6 +1599,8 @@ class SubmitRunRequestAfter(TypedDict):
     """The default is the newest run of the job."""
     on: NotRequired[SubmitRunRequestAfterOn]
     """The default is `success`."""
+    group: NotRequired[int]
+    """Joins the conditions on `failure` with this number: all their runs must end, and one must fail."""
 
 class SubmitRunRequest(TypedDict):
     job: NotRequired[str]

@@ -3172,6 +3172,10 @@ public final class Types {
     public String onAsString() { return readField("on", STRING); }
     /** The default is <code>success</code>. */
     public SubmitRunRequestAfter on(SubmitRunRequestAfterOn value) { set("on", value); return this; }
+    /** Joins the conditions on <code>failure</code> with this number: all their runs must end, and one must fail. */
+    public Long group() { return readField("group", LONG); }
+    /** Joins the conditions on <code>failure</code> with this number: all their runs must end, and one must fail. */
+    public SubmitRunRequestAfter group(long value) { set("group", value); return this; }
   }
 
   public static final class SubmitRunRequest extends JsonObject {
