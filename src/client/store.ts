@@ -82,6 +82,8 @@ export interface StoreCapacity {
   /** Maximum combined size of keys and values. */
   readonly bytes: number;
   readonly keys: number;
+  /** The limit of all namespaces together. Undefined if the leader is older than 0.5.0. */
+  readonly totalBytes?: number | undefined;
 }
 
 export interface StoreOptions extends Omit<LeaderRouteOptions, 'masters'> {
@@ -124,8 +126,9 @@ export class Store implements StoreClient {
     options.signal?.addEventListener('abort', () => this.close(), { once: true });
   }
 
-  async *list(prefix: string): AsyncGenerator<StoreEntry, void> {
-    yield* this.#pages({ prefix });
+  /** Yields the entries under `prefix` in key order. With `after`, it begins after that key. */
+  async *list(prefix: string, after?: string): AsyncGenerator<StoreEntry, void> {
+    yield* this.#pages({ prefix }, after);
   }
 
   async read(keys: readonly string[]): Promise<readonly StoreEntry[]> {
@@ -156,7 +159,13 @@ export class Store implements StoreClient {
   async capacity(): Promise<StoreCapacity | undefined> {
     const store_read = { namespace: this.#options.namespace, limit: 1, keys_only: true, with_capacity: true };
     const capacity = (await this.#callWithRetry({ type: 'STORE_READ', store_read })).store_entries?.capacity;
-    return capacity && { bytes: Number(capacity.bytes), keys: capacity.keys };
+    return (
+      capacity && {
+        bytes: Number(capacity.bytes),
+        keys: capacity.keys,
+        totalBytes: Number(capacity.total_bytes) || undefined,
+      }
+    );
   }
 
   /** Streams the entries under `prefix` and later changes to them, until `signal` aborts. */
@@ -207,9 +216,9 @@ export class Store implements StoreClient {
     this.#client.close();
   }
 
-  async *#pages(of: Pick<wire.Read, 'keys' | 'prefix'>): AsyncGenerator<StoreEntry, void> {
+  async *#pages(of: Pick<wire.Read, 'keys' | 'prefix'>, start?: string): AsyncGenerator<StoreEntry, void> {
     const { namespace } = this.#options;
-    let after: string | undefined;
+    let after = start;
     for (;;) {
       const answer = await this.#callWithRetry({ type: 'STORE_READ', store_read: { ...of, namespace, after } });
       const { entries = [], more = false } = answer.store_entries ?? {};

@@ -21,6 +21,7 @@ import type { ServicesDeps } from './main.js';
 import { matchOffersInTimeSlices } from './placement/matching/match-offers.js';
 import { assignServicePorts } from './spec/network/service-ports.js';
 import { nextDue } from './spec/schedule/next-due.js';
+import { compressJob, decompressJob } from './store/archived-jobs.js';
 
 export interface ServicesDepsOptions extends SchedulerSettings {
   readonly masters: readonly Address[];
@@ -45,10 +46,11 @@ export function createServicesDeps(options: ServicesDepsOptions): ServicesDeps {
   const clockSteps = new ClockStepDetector(RUN_DEADLINE_SETTLE_MS, systemClock.now());
   return {
     store: new Store({ access, masters, namespace: SERVICES_NAMESPACE }),
-    createCore(storeBytes) {
+    createCore(storeBytes, jobArchiveBytes) {
       const random = createBufferedRandom();
       const memoryBytes = getHeapStatistics().heap_size_limit;
       const limits = { maxServicePort: options.maxServicePort, memoryBytes, storeBytes };
+      const archive = { compress: compressJob, decompress: decompressJob, maxBytes: jobArchiveBytes };
       const core = new ServicesCore({
         random,
         uuid: randomUuid,
@@ -59,7 +61,7 @@ export function createServicesDeps(options: ServicesDepsOptions): ServicesDeps {
         launchTimeoutMs: options.launchTimeoutMs,
         stabilityPeriodMs: options.stabilityPeriodMs,
         scopeSubnet: options.scopeSubnet,
-        jobs: new JobScheduler({ random, nextDue, clockSteps }),
+        jobs: new JobScheduler({ random, nextDue, clockSteps, archive }),
       });
       return { core, view: core.view, jobs: core.jobs, limits };
     },

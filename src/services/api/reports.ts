@@ -199,6 +199,8 @@ export interface AppHistory {
 export interface JobReport extends Job {
   /** True if `submission` has the caller's account. */
   readonly isOwnSubmission?: true | undefined;
+  /** True for an unnamed job whose last run ended more than a day ago. Lists omit it. */
+  readonly isArchived?: true | undefined;
   readonly project?: AppReport['project'];
   readonly verdict: Verdict;
   readonly runs: readonly RunReport[];

@@ -68,7 +68,7 @@ export function authorizeJobChange(
   change: JobChange,
 ): string | undefined {
   const id = jobIdInChange(change);
-  const current = jobs.jobs.get(id)?.spec.run;
+  const current = jobs.findJob(id)?.spec.run;
   const run = 'runId' in change ? jobs.findRun(change.runId) : undefined;
   const changesRuns = change.type === 'delete-job' || change.type === 'set-priority';
   const active = changesRuns ? jobs.runsOf(id).flatMap((one) => (isRunFinished(one) ? [] : one.spec.run)) : [];

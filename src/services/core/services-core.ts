@@ -8,6 +8,7 @@ import { assert, unreachable } from '../../base/assert.js';
 import type { Instant } from '../../base/clock.js';
 import type { Core } from '../../base/core.js';
 import { runDueTimers } from '../../base/timers.js';
+import { topLevelRole } from '../../wire/validation/roles.js';
 import { isDeepEqual } from '../spec/configuration.js';
 import { handleAgentReturns } from './agents/agent-returns.js';
 import { applyAgentUpdates } from './agents/maintenance-drain.js';
@@ -188,6 +189,8 @@ export class ServicesCore implements Core<ServicesEvent, ServicesEffect> {
         handleSecretListChange(context, event);
         break;
       case 'teams':
+        for (const name of state.teams.keys())
+          if (!event.teams.has(name)) options.jobs?.purgeArchive(({ role }) => topLevelRole(role) === name, jobsHost);
         state.teams = event.teams;
         context.invalidateCapacity();
         context.offerManager.reconsiderOffersForCapabilities();
@@ -228,6 +231,9 @@ export class ServicesCore implements Core<ServicesEvent, ServicesEffect> {
         outbox.push({ type: 'afterPersist', kind: 'answer', id: event.id, answer });
         break;
       }
+      case 'job-archive':
+        options.jobs?.loadArchive(event.entries, jobsHost);
+        break;
       case 'job-request':
         options.jobs?.request(event, jobsHost);
         break;

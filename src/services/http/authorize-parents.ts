@@ -19,7 +19,7 @@ export function authorizeParents(
 ): ErrorReply | undefined {
   for (const { jobId, runId } of newParentsOf(change, jobs)) {
     if (change.type === 'put-job' && defined.has(jobId)) continue;
-    const parent = jobs.jobs.get(jobId)?.spec.run;
+    const parent = jobs.findJob(jobId)?.spec.run;
     if (parent === undefined || !permissions.maySee(parent)) return new ErrorReply(422, unknownParentMessage(jobId));
     if (runId !== undefined && !jobs.runsOf(jobId).some(({ id, spec }) => id === runId && permissions.maySee(spec.run)))
       return new ErrorReply(422, unknownParentRunMessage(runId));

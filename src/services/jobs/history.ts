@@ -6,9 +6,12 @@ import { findDecidingRun, isRunFinished, type Run, type RunTotals } from '../rec
 
 const MAX_RUNS_BY_OUTCOME = { succeeded: 50, failed: 50, notStarted: 20 } as const;
 /**
- * Total number of finished runs across all jobs above which histories are trimmed. A run takes about 1 kB of memory.
+ * Total number of finished runs across all jobs above which archived jobs are evicted, and then histories are trimmed. A
+ * run takes about 1 kB of memory.
  */
-const MAX_TOTAL_RUNS = 30_000;
+export const MAX_TOTAL_RUNS = 30_000;
+/** How long an unnamed job and the outcomes of members outlast their run. */
+export const RETENTION_MS = 30 * 24 * 3_600_000;
 /** Minimum number of runs per outcome that trimming leaves in a job's history. */
 const MIN_RUNS_BY_OUTCOME = 3;
 

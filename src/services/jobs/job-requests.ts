@@ -75,7 +75,7 @@ export function handleJobRequest(change: JobChange, context: JobRequestContext):
   const refusal = protectBackupJobs(change, context);
   if (refusal !== undefined) return refusal;
   if (change.type === 'put-job') return defineJob(change, context);
-  const job = context.table.jobs.get(change.jobId);
+  const job = context.table.findJob(change.jobId);
   if (job === undefined) return { type: 'unknown', what: `Job '${change.jobId}'` };
   switch (change.type) {
     case 'delete-job':
@@ -108,7 +108,7 @@ export function checkJobChanges(
 ): JobChangeResult | undefined {
   const specs = specsInChanges(changes);
   for (const change of changes) {
-    const spec = specs.get(jobIdInChange(change)) ?? context.table.jobs.get(jobIdInChange(change))?.spec;
+    const spec = specs.get(jobIdInChange(change)) ?? context.table.findJob(jobIdInChange(change))?.spec;
     let result = protectBackupJobs(change, context);
     if (result !== undefined) return result;
     if (change.type === 'put-job') result = defineJob({ ...change, isDryRun: true }, context);
@@ -197,11 +197,11 @@ function putJob(
 ): JobChangeResult {
   const { dependencies, table, host, nextDue } = context;
   const now = host.now.unixMs;
-  const before = table.jobs.get(spec.id);
+  const before = table.findJob(spec.id);
   if (before !== undefined && isNew) return refuse(409, `a job with id "${spec.id}" already exists`);
   if (basedOn !== undefined && basedOn !== before?.version)
     return refuse(409, `job "${spec.id}" was modified concurrently; no change was applied`);
-  const taken = before?.spec.run.role === spec.run.role ? undefined : whyNotUseRole(spec, host);
+  const taken = table.jobs.get(spec.id)?.spec.run.role === spec.run.role ? undefined : whyNotUseRole(spec, host);
   if (taken !== undefined) return refuse(409, taken);
   const schedules = readSchedules(spec.schedules, now, before?.spec.schedules);
   if (isSpecErrors(schedules)) return refuseInvalid(schedules.errors);
@@ -246,6 +246,7 @@ function putJob(
   // A project that adopts a leased job owns it from then on.
   const lease = leaseSeconds ?? (host.isInProject(spec) ? undefined : before?.leaseSeconds);
   const job = withNextDueTime({ ...changed, submission, imageDigests: pins, leaseSeconds: lease }, nextDueAt, nextDue);
+  table.restore(spec.id, host);
   if (before !== undefined) host.countRole(before.spec.run.role, -1);
   host.countRole(spec.run.role, 1);
   table.putJob(job, host);
@@ -355,6 +356,10 @@ function deleteJob(
   { dependencies, table, host, tracker }: JobRequestContext,
 ): JobChangeResult {
   const { spec } = job;
+  if (!table.jobs.has(spec.id)) {
+    table.archive.remove(spec.id, host);
+    return { type: 'done' };
+  }
   const jobIds = dependencies.childrenOf(spec.id);
   if (jobIds.length > 0) return { type: 'refused', status: 409, message: hasChildrenMessage(spec.id, jobIds), jobIds };
   const live = [...table.liveOf(spec.id).values()];
@@ -388,6 +393,7 @@ function runJob({ imageDigests, spec }: Job, request: RunRequest, context: JobRe
         })
       : imageDigests,
   };
+  context.table.restore(spec.id, context.host);
   context.dependencies.runCreated(run);
   context.tracker.put(run, context.host);
   return { type: 'run', run };
@@ -413,7 +419,10 @@ function prepareRun(
   { table, host, random }: JobRequestContext,
 ): JobChangeResult {
   const spec = definition ?? stored;
-  const { role } = (table.jobs.get(spec.id)?.spec ?? spec).run;
+  const { role } = (table.findJob(spec.id)?.spec ?? spec).run;
+  // An archived job does not hold its role.
+  const taken = table.archive.entries.has(spec.id) ? whyNotUseRole(spec, host) : undefined;
+  if (taken !== undefined) return refuse(409, taken);
   if (definition !== undefined && definition.run.role !== role)
     return refuse(
       409,
@@ -438,7 +447,7 @@ function prepareRun(
   if (errors.length > 0) return refuseInvalid(errors);
   const obstacle = findLimitObstacle({ ...spec, run: own }, account, host);
   if (obstacle !== undefined) return refuse(422, `cannot start job "${spec.id}": ${obstacle}`);
-  const jobAuthor = authorOfDefinition(table.jobs.get(spec.id), stored.run, account);
+  const jobAuthor = authorOfDefinition(table.findJob(spec.id), stored.run, account);
   const author = authorOfRun(
     { args, env, settings, spec: definition },
     jobAuthor,
@@ -535,7 +544,7 @@ function retryRun(
     return refuse(409, `cannot retry ${runId}: the run is still active. Wait for it, or stop it`);
   if (run.spec.run.interactive !== undefined)
     return refuse(409, `cannot retry ${runId}: the run was interactive. Start a new run instead`);
-  const rest = findArrayRest(run, context.table.members.find(runId));
+  const rest = findArrayRest(run, context.table.findMembers(runId));
   if (typeof rest === 'string') return refuse(409, `cannot retry ${runId}: ${rest}. Start a new run instead`);
   // What an administrator has granted does not pass to the retry.
   const spec = run.exemptions === undefined ? run.spec : context.host.runLimits.apply(run.spec, account);

@@ -12,6 +12,7 @@ import type { TimerHandle } from '../../base/timers.js';
 import { Timers } from '../../base/timers.js';
 import type * as mesos from '../../wire/gen/mesos.js';
 import { classifyTaskStatus } from '../core/model/statuses.js';
+import type { ArchivedJob } from '../core/protocol/job-archive.js';
 import { jobIdInChange } from '../core/protocol/job-change.js';
 import type { JobSchedulerContext, JobSchedulerHooks } from '../core/protocol/job-hooks.js';
 import type { JobChange, JobChangeResult, JobEvent, JobRecord, JobsView } from '../core/protocol/job-protocol.js';
@@ -25,6 +26,7 @@ import type { NextDueTimeFn } from '../spec/schedule/job-due-time.js';
 import { maxLatenessMs } from '../spec/schedule/job-due-time.js';
 import { DependencyTracker } from './dependency-tracker.js';
 import { listElapsedDueTimes } from './due-times.js';
+import { type JobArchiveOptions, lastActivityOf } from './job-archive.js';
 import type { JobRequestContext } from './job-requests.js';
 import { checkJobChanges, handleJobRequest } from './job-requests.js';
 import { JobTable } from './job-table.js';
@@ -49,6 +51,8 @@ export interface JobsOptions {
    * term.
    */
   readonly clockSteps?: ClockStepDetector | undefined;
+  /** If undefined, unnamed jobs are deleted instead of archived. */
+  readonly archive?: JobArchiveOptions | undefined;
 }
 
 /** Number of active runs of a job at which its schedules start no more. */
@@ -57,13 +61,13 @@ const MAX_ACTIVE_RUNS = 1_000;
 const DUE_JOBS_PER_STEP = 10;
 /** Maximum sleep before a due time, so that changes of the wall clock are noticed. */
 const CLOCK_CHECK_MS = 30_000;
-/** How long a temporary job outlives its last run. */
+/** How long after its last run a temporary job moves into the archive. */
 const TEMPORARY_JOB_MS = 24 * 3_600_000;
 
 export class JobScheduler implements JobSchedulerHooks {
   readonly #options: JobsOptions;
-  readonly #table = new JobTable();
-  readonly queue = this.#table.queue;
+  readonly #table: JobTable;
+  readonly queue: JobTable['queue'];
   readonly #tracker: RunTracker;
   readonly #dependencies: DependencyTracker;
   /** Job ids, ordered by due time in Unix ms. */
@@ -82,6 +86,8 @@ export class JobScheduler implements JobSchedulerHooks {
 
   constructor(options: JobsOptions) {
     this.#options = options;
+    this.#table = new JobTable(options.archive);
+    this.queue = this.#table.queue;
     this.#tracker = new RunTracker(this.#table, options.clockSteps);
     this.#dependencies = new DependencyTracker(this.#table, this.#tracker, options.random);
     this.#table.onRunEnded = (run) => {
@@ -109,6 +115,14 @@ export class JobScheduler implements JobSchedulerHooks {
     }
     this.#reviseDueTimes(host.now.unixMs);
     for (const run of this.#table.live()) this.#tracker.resume(run, host);
+  }
+
+  loadArchive(entries: readonly ArchivedJob[], host: JobSchedulerContext): void {
+    this.#table.archive.load(entries, this.#table.jobs, host);
+  }
+
+  purgeArchive(matches: (entry: ArchivedJob) => boolean, host: JobSchedulerContext): void {
+    this.#table.archive.purge(matches, host);
   }
 
   request({ change, id }: JobEvent, host: JobSchedulerContext): void {
@@ -239,13 +253,14 @@ export class JobScheduler implements JobSchedulerHooks {
       const job = this.#table.jobs.get(jobId);
       if (this.#resuming.delete(jobId) && job !== undefined) this.#resume(job, host);
       else if (job?.nextDueAt !== undefined) this.#serve(job, job.nextDueAt, host);
-      else if (job?.isTemporary) this.#expire(jobId, host);
+      else if (job?.isTemporary) this.#expire(job, host);
     }
     for (const jobId of this.#table.jobLeases.takeExpired(host)) this.#deleteAbandoned(jobId, host);
     this.#tracker.runTimers(host);
     this.#dependencies.flush(host);
     this.#tracker.applyMemberLimit(host);
     this.#table.members.runTimers(host, this.#unsettledMs);
+    this.#table.archive.evict(host, this.#table.endedCount, this.#unsettledMs);
     this.#reconcileIfDue(host);
     this.#tracker.limiter.run(host);
     this.queue.run(host);
@@ -261,6 +276,7 @@ export class JobScheduler implements JobSchedulerHooks {
     const deadlines = [
       due,
       this.#table.members.nextDeadlineMs(this.#now, this.#unsettledMs),
+      this.#table.archive.nextDeadlineMs(this.#now, this.#table.endedCount, this.#unsettledMs),
       this.#tracker.nextDeadlineMs(),
       this.#tracker.leases.nextDeadlineMs(),
       this.#table.jobLeases.nextDeadlineMs(),
@@ -349,11 +365,17 @@ export class JobScheduler implements JobSchedulerHooks {
   }
 
   /**
-   * Deletes a temporary job, or postpones the deletion while other jobs depend on the job or the clock may be wrong.
+   * Archives a temporary job, or postpones that while other jobs depend on the job or the clock may be wrong. A leased job
+   * is only deleted, because it belongs to a program.
    */
-  #expire(jobId: string, host: JobSchedulerContext): void {
+  #expire(job: Job, host: JobSchedulerContext): void {
+    const jobId = job.spec.id;
+    const records = this.#table.recordsOf(job);
     const change = { type: 'delete-job', jobId, stopsRuns: false } as const;
-    if (this.#unsettledMs === 0 && this.#apply(change, this.#requestContext(host)).type === 'done') return;
+    if (this.#unsettledMs === 0 && this.#apply(change, this.#requestContext(host)).type === 'done') {
+      if (job.leaseSeconds === undefined) this.#table.archive.add(records, host);
+      return;
+    }
     this.#due.cancel(this.#dueHandles.get(jobId));
     this.#dueHandles.set(jobId, this.#due.arm(host.now.unixMs + (this.#unsettledMs || TEMPORARY_JOB_MS), jobId));
   }
@@ -366,10 +388,9 @@ export class JobScheduler implements JobSchedulerHooks {
     this.#table.jobLeases.track(jobId, this.#table.jobs.get(jobId)?.leaseSeconds, host);
   }
 
-  #expiryOf({ isTemporary, spec, version }: Job): number | undefined {
-    if (isTemporary !== true || this.#table.liveOf(spec.id).size > 0) return undefined;
-    const ends = this.#table.runsOf(spec.id).map(({ endedAt = 0 }) => endedAt);
-    return Math.max(Date.parse(version), ...ends) + TEMPORARY_JOB_MS;
+  #expiryOf(job: Job): number | undefined {
+    if (job.isTemporary !== true || this.#table.liveOf(job.spec.id).size > 0) return undefined;
+    return lastActivityOf(job, this.#table.runsOf(job.spec.id)) + TEMPORARY_JOB_MS;
   }
 
   #arm(job: Job): void {

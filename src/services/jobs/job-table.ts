@@ -2,6 +2,7 @@
 
 import { addToCount, deleteFromGroup } from '../../base/group-by.js';
 import { secretsNamedBy } from '../core/model/secret-catalog.js';
+import type { FinishedJob } from '../core/protocol/job-archive.js';
 import type { JobSchedulerContext } from '../core/protocol/job-hooks.js';
 import type { JobRecord, JobsView } from '../core/protocol/job-protocol.js';
 import type { Job, Run, RunMember } from '../records/jobs.js';
@@ -9,7 +10,9 @@ import { isRunFinished } from '../records/jobs.js';
 import { jobIdFromRunId, splitMemberId } from '../records/run-id.js';
 import { recordDeletedJob, recordEvictedRun } from './deleted-names.js';
 import { addToHistory, removeFromHistory } from './history.js';
+import { JobArchive, type JobArchiveOptions } from './job-archive.js';
 import { Leases } from './leases.js';
+import type { MemberSet } from './member-set.js';
 import { MemberTable } from './member-table.js';
 import { RunQueue } from './run-queue.js';
 import { withMemberCounts } from './stopped-indexes.js';
@@ -20,6 +23,7 @@ const NO_MEMBERS: ReadonlyMap<number, Run> = new Map();
 export class JobTable implements JobsView {
   readonly stalls = new Map<string, string>();
   readonly jobs = new Map<string, Job>();
+  readonly archive: JobArchive;
   readonly queue = new RunQueue();
   readonly members = new MemberTable();
   readonly jobLeases = new Leases();
@@ -33,6 +37,15 @@ export class JobTable implements JobsView {
   lastSerial = 0;
   /** Called in the step that stores the end of a run. */
   onRunEnded: ((run: Run, host: JobSchedulerContext) => void) | undefined;
+
+  constructor(archive?: JobArchiveOptions) {
+    this.archive = new JobArchive(archive);
+  }
+
+  /** The number of finished runs outside the archive. */
+  get endedCount(): number {
+    return this.#endedCount;
+  }
 
   load(records: readonly JobRecord[], host: JobSchedulerContext): void {
     for (const record of records) {
@@ -53,16 +66,50 @@ export class JobTable implements JobsView {
     for (const run of withMembers) if (!isRunFinished(run)) this.#addActive(this.#withCounts(run));
   }
 
+  findJob(jobId: string): Job | undefined {
+    return this.jobs.get(jobId) ?? this.archive.read(jobId)?.job;
+  }
+
   runsOf(jobId: string): readonly Run[] {
-    return [...[...this.liveOf(jobId).values()].reverse(), ...(this.#ended.get(jobId) ?? [])];
+    return [...[...this.liveOf(jobId).values()].reverse(), ...this.#historyOf(jobId)];
   }
 
   findRun(runId: string): Run | undefined {
-    return this.run(runId) ?? this.#ended.get(jobIdFromRunId(runId))?.find(({ id }) => id === runId);
+    return this.run(runId) ?? this.#historyOf(jobIdFromRunId(runId)).find(({ id }) => id === runId);
   }
 
   membersOf(runId: string, fromIndex?: number): Iterable<RunMember> {
-    return this.members.find(runId)?.list(fromIndex) ?? [];
+    return this.findMembers(runId)?.list(fromIndex) ?? [];
+  }
+
+  findMembers(runId: string): MemberSet | undefined {
+    return this.members.find(runId) ?? this.#readArchived(jobIdFromRunId(runId))?.members.get(runId);
+  }
+
+  #historyOf(jobId: string): readonly Run[] {
+    return this.#ended.get(jobId) ?? this.#readArchived(jobId)?.runs ?? [];
+  }
+
+  #readArchived(jobId: string) {
+    return this.jobs.has(jobId) ? undefined : this.archive.read(jobId);
+  }
+
+  /** Returns everything that the archive stores of a job without active runs. */
+  recordsOf(job: Job): FinishedJob {
+    const runs = this.runsOf(job.spec.id);
+    return { job, runs, pages: runs.flatMap(({ id }) => [...(this.members.find(id)?.pages.values() ?? [])]) };
+  }
+
+  /** Moves a job from the archive back into the table, if it is archived. */
+  restore(jobId: string, host: JobSchedulerContext): void {
+    const archived = this.#readArchived(jobId);
+    if (archived === undefined) return;
+    const { job, members, runs } = archived;
+    host.countRole(job.spec.run.role, 1);
+    this.putJob(job, host);
+    this.#putHistory(jobId, runs, host);
+    for (const set of members.values()) this.members.restore(set.run, set.pages.values(), host);
+    this.archive.remove(jobId, host);
   }
 
   activeMembersOf(runId: string): ReadonlyMap<number, Run> {

@@ -5,7 +5,7 @@
  * Invariant: the indexes of an array that have no record or outcome are exactly those from position `created` on.
  */
 import { groupBy } from '../../base/group-by.js';
-import type { OutcomePage } from '../core/protocol/job-protocol.js';
+import type { OutcomePage } from '../core/protocol/job-archive.js';
 import { isRunFinished, type MemberCounts, type Run, type RunMember } from '../records/jobs.js';
 import { type ArrayIndexes, memberIndexesOf } from '../spec/array-indexes.js';
 import { decodeOutcomePage, encodeOutcomePage, OUTCOMES_PER_PAGE, outcomeOf, toRunMember } from './outcome-pages.js';

@@ -1,18 +1,19 @@
 /** Stores the members and outcomes of all arrays and gangs, and deletes the outcomes of finished runs when they expire. */
 import type { Instant } from '../../base/clock.js';
 import { getOrInsert } from '../../base/get-or-insert.js';
+import type { OutcomePage } from '../core/protocol/job-archive.js';
 import type { JobSchedulerContext } from '../core/protocol/job-hooks.js';
 import type { JobRecord } from '../core/protocol/job-protocol.js';
 import { outcomePageId } from '../core/protocol/job-protocol.js';
 import type { Run } from '../records/jobs.js';
 import { splitMemberId } from '../records/run-id.js';
+import { RETENTION_MS } from './history.js';
 import { MemberLimit } from './member-limit.js';
 import { MemberSet } from './member-set.js';
 import { isGang } from './run.js';
 
 /** The number of ended indexes that move into pages together. Rewriting a page for each would cost far more than its record. */
 const COMPACTION_BATCH = 100;
-const RETENTION_MS = 7 * 24 * 3_600_000;
 /** The size of the pages of all finished runs above which the oldest expire early. It is enough for a million outcomes. */
 const MAX_RETAINED_CHARS = 32 * 1024 * 1024;
 /** How long TASK_RUNNING may remain unstored. A task that exits within this time saves a write. */
@@ -87,6 +88,15 @@ export class MemberTable {
     const chars = [...set.pages.values()].reduce((sum, { text }) => sum + text.length, 0);
     this.#retained.set(id, { expiresAt: endedAt + RETENTION_MS, chars });
     this.#retainedChars += chars;
+  }
+
+  /** Stores the outcomes of a run that returns from the archive. */
+  restore(run: Run, pages: Iterable<OutcomePage>, host: JobSchedulerContext): void {
+    for (const page of pages) {
+      this.of(run).loadPage(page);
+      host.put({ kind: 'outcomes', page });
+    }
+    this.close(run, host);
   }
 
   /**

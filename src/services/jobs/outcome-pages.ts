@@ -4,7 +4,7 @@
  */
 
 import { getOrInsert } from '../../base/get-or-insert.js';
-import type { OutcomePage } from '../core/protocol/job-protocol.js';
+import type { OutcomePage } from '../core/protocol/job-archive.js';
 import type { OutcomeCounts, Run, RunMember, RunState } from '../records/jobs.js';
 import { formatMemberId, taskNumberOf } from '../records/run-id.js';
 

@@ -36,7 +36,7 @@ export function withConditions(run: Run, conditions: readonly RequestedRunCondit
 }
 
 function findParentRun({ jobId, runId }: RequestedRunCondition, jobs: JobsView, now: number): Run | string {
-  if (!jobs.jobs.has(jobId)) return unknownParentMessage(jobId);
+  if (jobs.findJob(jobId) === undefined) return unknownParentMessage(jobId);
   const runs = jobs.runsOf(jobId);
   if (runId === undefined)
     return findNewestRun(runs, now) ?? `cannot wait for job "${jobId}": it has no run. Start it first`;

@@ -30,7 +30,7 @@ export interface Job {
   readonly account?: string | undefined;
   /** The account that last changed what the job executes, if that is not `account`. Read it with `authorOf`. */
   readonly author?: string | undefined;
-  /** True if the job is deleted a day after its last run. A new definition clears it. Releases before 0.3.0 ignore it. */
+  /** True if the job is archived a day after its last run. A new definition clears it. Releases before 0.3.0 ignore it. */
   readonly isTemporary?: true | undefined;
   /**
    * Set if a request for a run created the job. Unlike `account`, it outlasts a change of priority. A new definition

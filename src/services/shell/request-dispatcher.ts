@@ -55,6 +55,7 @@ export interface RequestDispatcherOptions {
   /** Resolves an image tag to a digest through the agents. If undefined, images stay unpinned. */
   readonly resolveImage?: ActiveScheduler['resolveImage'] | undefined;
   readonly extendTask?: ActiveScheduler['extendTask'];
+  readonly loadArchive?: ActiveScheduler['loadArchive'];
   readonly ingresses?: ActiveScheduler['ingresses'];
   readonly admitIngress?: ActiveScheduler['admitIngress'] | undefined;
   post(event: ServicesEvent): void;
@@ -117,6 +118,8 @@ export class RequestDispatcher implements ActiveScheduler {
     this.#options.resolveImage?.(...request) ?? { outcome: 'FOUND' };
 
   readonly extendTask = async (taskId: string, seconds: number) => this.#options.extendTask?.(taskId, seconds);
+
+  readonly loadArchive = async () => this.#options.loadArchive?.();
 
   reportTraffic(report: TrafficReport, principal: string | undefined): void {
     this.#options.post({ kind: 'traffic', report, principal });
@@ -259,7 +262,7 @@ export class RequestDispatcher implements ActiveScheduler {
       id: roles.join(' '),
       createIsOwnedKey: () => createIsOwnedKey(roles, this),
     });
-    const runs = jobs.map((one) => (one.type === 'put-job' ? one : this.jobs.jobs.get(jobIdInChange(one)))?.spec.run);
+    const runs = jobs.map((one) => (one.type === 'put-job' ? one : this.jobs.findJob(jobIdInChange(one)))?.spec.run);
     const changed = [...apps.map(({ spec }) => spec), ...runs].flatMap((spec) => spec?.role ?? []);
     const teams = teamsOf(this.view.teams, changed.length > 0 ? changed : (boundRoles ?? []));
     return [

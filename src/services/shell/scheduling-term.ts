@@ -26,6 +26,7 @@ import type { ServedRoute } from '../core/read/route-symptoms.js';
 import type { LimitSettings } from '../core/validation/shared-limits.js';
 import { RecordCodec } from '../store/record-codec.js';
 import { AgentWatcher } from './agent-watcher.js';
+import { ArchiveLoader } from './archive-loader.js';
 import { ChangeReporter } from './change-reporter.js';
 import { type ClaimEffect, sendClaim } from './claim-call.js';
 import { ControllerCalls } from './controller-calls.js';
@@ -60,8 +61,8 @@ export interface ServicesCoreWithViews {
 export interface TermOptions {
   readonly store: TermStoreOptions['store'];
   readonly cluster: Pick<SchedulerClientOptions, 'access' | 'masters'>;
-  /** Creates the core. `storeBytes` returns the store's current capacity. */
-  readonly createCore: (storeBytes: () => number) => ServicesCoreWithViews;
+  /** Creates the core. The functions return the store's current capacity, and the part that the job archive may use. */
+  readonly createCore: (storeBytes: () => number, jobArchiveBytes: () => number) => ServicesCoreWithViews;
   readonly clock: Clock;
   readonly logger: Logger;
   readonly user: string;
@@ -104,7 +105,10 @@ export async function runSchedulingTerm(
   signal.throwIfAborted();
   logger.info({ records: stored.length }, 'became the active services scheduler');
 
-  const machine = createCore(() => termStore.space.capacity.bytes);
+  const machine = createCore(
+    () => termStore.space.capacity.bytes,
+    () => termStore.space.jobArchiveBudgetBytes,
+  );
   const { writer } = termStore;
   const operator = new OperatorClient(cluster);
   const epoch = Number(lease.id.split('/').at(-1));
@@ -166,7 +170,17 @@ export async function runSchedulingTerm(
     listMasters: async (deadline) => (await operator.members({ signal: deadline })).members.members ?? [],
   });
   const ingresses = new KnownIngresses({ store: termStore, view: machine.view, clock, post });
+  const archive = new ArchiveLoader({
+    store,
+    logger,
+    signal,
+    deliver: (archived): Promise<void> => {
+      post({ kind: 'job-archive', entries: archived });
+      return loop.whenHandled();
+    },
+  });
   const dispatcher = new RequestDispatcher({
+    loadArchive: () => archive.whenLoaded(),
     ingresses,
     machine,
     store: termStore,
@@ -225,6 +239,7 @@ export async function runSchedulingTerm(
     await framework.fetchRoles();
     await Promise.race([failed, hasTeams.promise.then(nextTurn)]);
     onReady(dispatcher);
+    void archive.run();
     pollUsage(operator, signal, (workloads) => {
       // Drop usage whose role is not the workload's current role. It may belong to a deleted workload with the same id.
       const roleOf = (id: string) => (machine.view.apps.get(id)?.spec ?? machine.jobs.jobs.get(id)?.spec.run)?.role;

@@ -6,7 +6,7 @@ import type { Clock } from '../../base/clock.js';
 import { pause } from '../../base/system/pause.js';
 import type { Lease, Store, StoreEntry } from '../../client/store.js';
 import { type IdempotencyReceipt, IdempotencyReceipts } from '../store/receipts.js';
-import { INGRESSES_PREFIX, KNOWN_INGRESS_PREFIX, RECEIPT_PREFIX } from '../store/record-keys.js';
+import { INGRESSES_PREFIX, JOB_ARCHIVE_PREFIX, KNOWN_INGRESS_PREFIX, RECEIPT_PREFIX } from '../store/record-keys.js';
 import { isStaged, planRecoveryWrites } from '../store/staged-steps.js';
 import { StoreUsageTracker } from '../store/store-space.js';
 import type { KeyChanges } from '../store/value-parts.js';
@@ -27,6 +27,8 @@ export interface TermStoreOptions {
  * store and a new leader may have a different limit.
  */
 const MAINTENANCE_MS = 5_000;
+/** Sorts after every key of the job archive, because job ids are ASCII. */
+const JOB_ARCHIVE_END = `${JOB_ARCHIVE_PREFIX}\u00ff`;
 
 export class TermStore {
   readonly writer: StoreWriter;
@@ -113,10 +115,12 @@ async function readRecovered(options: TermStoreOptions): Promise<readonly StoreE
   return readAll(options);
 }
 
-async function readAll({ signal, store }: TermStoreOptions): Promise<readonly StoreEntry[]> {
+/** Reads the keys after `after`, and skips those of the job archive. */
+async function readAll(options: TermStoreOptions, after?: string): Promise<readonly StoreEntry[]> {
   const entries: StoreEntry[] = [];
-  for await (const entry of store.list('')) {
-    signal.throwIfAborted();
+  for await (const entry of options.store.list('', after)) {
+    options.signal.throwIfAborted();
+    if (entry.key.startsWith(JOB_ARCHIVE_PREFIX)) return [...entries, ...(await readAll(options, JOB_ARCHIVE_END))];
     entries.push(entry);
   }
   return entries;

@@ -78,7 +78,7 @@ export function costOfRelease(
  */
 export function costOfJobChange(
   change: JobChange,
-  view: Pick<JobsView, 'jobs' | 'runsOf'>,
+  view: Pick<JobsView, 'findJob' | 'jobs' | 'runsOf'>,
   isStored: IsContentStored,
   pending?: JobSpec,
 ): StoreCost {
@@ -89,8 +89,13 @@ export function costOfJobChange(
   }
   if (change.type !== 'run-job' && change.type !== 'retry-run') return FREE;
   // A run has its own copy of the definition.
-  const job = pending === undefined ? view.jobs.get(change.jobId) : { spec: pending };
-  const run = { bytes: sizeOf([{ ...change, spec: undefined }, job && mapJobFiles(job, toStoredFile).spec]), keys: 1 };
+  const job = pending === undefined ? view.findJob(change.jobId) : { spec: pending };
+  // An archived job is stored like a new one again.
+  const returning = job && pending === undefined && !view.jobs.has(change.jobId) ? job.spec : undefined;
+  const run = add(
+    { bytes: sizeOf([{ ...change, spec: undefined }, job && mapJobFiles(job, toStoredFile).spec]), keys: 1 },
+    returning ? costOfJobChange({ type: 'put-job', spec: returning }, view, isStored) : FREE,
+  );
   if (change.type === 'run-job') return add(run, costOfMembers(countMembers({ ...job?.spec.run, ...change.settings })));
   const { succeeded = 0, total = 0 } = view.runsOf(change.jobId).find(({ id }) => id === change.runId)?.members ?? {};
   return add(run, costOfMembers(total - succeeded));

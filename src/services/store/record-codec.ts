@@ -15,6 +15,7 @@ import { workloadOf } from '../core/read/project-definitions.js';
 import { findLastHealthyVersion } from '../records/app-versions.js';
 import type { ReleasePlan } from '../records/projects.js';
 import { outlivesApp } from '../records/reservations.js';
+import { archivedJobKeys, encodeArchivedJob } from './archived-jobs.js';
 import { decodeValue, encodeValue, MAX_VALUE_BYTES } from './codec.js';
 import { FileContents } from './file-contents.js';
 import { InstanceJournal } from './instance-journal.js';
@@ -194,6 +195,9 @@ export class RecordCodec {
       case 'outcomes':
         out.set(recordStoreKey(storedRecordIdOf(record)), encodeValue(this.#detachFiles(record)));
         return;
+      case 'archived-job':
+        for (const { key, value } of encodeArchivedJob(record.entry)) out.set(key, value);
+        return;
       case 'reservation': {
         const kind = outlivesApp(record.reservation) ? APPLESS_RESERVATION : record.kind;
         out.set(recordStoreKey(storedRecordIdOf(record)), encodeValue({ ...record, kind }));
@@ -258,6 +262,10 @@ export class RecordCodec {
     if (name.kind === 'instance') {
       const page = this.#pages.remove(name.appId, name.id);
       if (page !== undefined) this.journal.record(page, name.id);
+      return;
+    }
+    if (name.kind === 'archived-job') {
+      for (const key of archivedJobKeys(name.id, name.dataBytes)) out.set(key, undefined);
       return;
     }
     out.set(recordStoreKey(name), undefined);

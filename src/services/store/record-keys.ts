@@ -12,6 +12,8 @@ export const STAGED_DELETIONS_PREFIX = 'part/-2/';
 export const RECEIPT_PREFIX = 'part/-3/';
 export const INGRESSES_PREFIX = 'part/-9/';
 export const KNOWN_INGRESS_PREFIX = 'part/-8/';
+/** Prefix of archived jobs, which a takeover skips (archived-jobs.ts). */
+export const JOB_ARCHIVE_PREFIX = 'part/-10/';
 /** The usage of accounts. It is a record, but an earlier release may delete it like the keys above. */
 export const USAGE_KEY = 'part/-4/usage';
 /** Prefix of deleted names. They are records too, which an earlier release deletes. */
@@ -43,6 +45,10 @@ export function instancePageKey(appId: string, page: number): string {
 
 export function deploymentOriginalsPageKey(deploymentId: string, page: number): string {
   return `original/${idIn(deploymentId)}/${page}`;
+}
+
+export function archivedJobKey(jobId: string, at: number): string {
+  return `${JOB_ARCHIVE_PREFIX}${idIn(jobId)}/${at}`;
 }
 
 export function valueChunkKey(number: number, at: number): string {

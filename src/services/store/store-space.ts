@@ -2,6 +2,7 @@
  * Tracks how much of the masters' store apps and jobs use, so that a change that does not fit is refused before the core makes it.
  *
  * Invariant: changes that add data may fill `ADMITTED_SHARE` of the capacity. The rest is reserved for deletions and for what running tasks write.
+ * The job archive is not counted, because it shrinks when other data needs its space.
  */
 
 import { formatBytes } from '../../base/text/format.js';
@@ -17,7 +18,7 @@ import {
 import type { Team } from '../../wire/gen/mesoctl-teams.js';
 import type { Reading } from '../../wire/monitored-limits.js';
 import { decodePartsRef } from './codec.js';
-import { parsePartKeyNumber } from './record-keys.js';
+import { JOB_ARCHIVE_PREFIX, parsePartKeyNumber } from './record-keys.js';
 import type { KeyChanges } from './value-parts.js';
 import { chunkKeysOf } from './value-parts.js';
 
@@ -42,6 +43,10 @@ const UNITS = ['bytes', 'keys'] as const;
 const ADMITTED_SHARE = 0.8;
 const RECEIPTS_SHARE = 1 / 16;
 const JOURNAL_SHARE = 1 / 16;
+/** The job archive shrinks when all namespaces together exceed this share. The frameworks of teams are refused from a half. */
+const JOB_ARCHIVE_SHARE = 0.4;
+/** The scheduler holds the archive in memory. */
+const MAX_JOB_ARCHIVE_BYTES = 64 * 1024 * 1024;
 const MIN_RECEIPTS_BYTES = 64 * 1024;
 /** Limits of one namespace, assumed if the leading master's release does not report its capacity. */
 const DEFAULT_CAPACITY: StoreCapacity = { bytes: 128 * 1024 * 1024, keys: 100_000 };
@@ -64,12 +69,19 @@ export class StoreUsageTracker {
     return this.capacity.bytes * JOURNAL_SHARE;
   }
 
+  get jobArchiveBudgetBytes(): number {
+    const { bytes, totalBytes = bytes } = this.capacity;
+    const usedBytes = this.#bytes + totalBytes - bytes;
+    return Math.max(0, Math.min(MAX_JOB_ARCHIVE_BYTES, totalBytes * JOB_ARCHIVE_SHARE - usedBytes));
+  }
+
   get isOverCapacity(): boolean {
     return this.#bytes > this.capacity.bytes;
   }
 
   record(changes: KeyChanges): void {
     for (const [key, value] of changes) {
+      if (key.startsWith(JOB_ARCHIVE_PREFIX)) continue;
       const size = value === undefined ? 0 : Buffer.byteLength(key) + value.length;
       this.#bytes += size - (this.#sizes.get(key) ?? 0);
       if (value === undefined) this.#sizes.delete(key);

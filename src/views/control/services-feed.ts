@@ -184,7 +184,7 @@ export class ServicesFeed {
     const update =
       topic.kind === 'apps'
         ? appListUpdate(...(await fetchEach(ids, (id) => services.app(id, signal))), frameworkId)
-        : jobListUpdate(...(await fetchEach(ids, (id) => services.job(id, signal))), frameworkId);
+        : jobListUpdate(...(await fetchEach(ids, (id) => fetchListedJob(services, id, signal))), frameworkId);
     this.#lastPartialRefresh = { endMs: clock.unixMs(), durationMs: clock.unixMs() - startMs };
     return update;
   }
@@ -270,6 +270,12 @@ async function fetchTopic(
       return jobDetailUpdate(report, frameworkId, report && (await loader.job(report, signal)), members);
     }
   }
+}
+
+/** Returns undefined if lists omit the job. */
+async function fetchListedJob(services: SchedulerConnection['services'], id: string, signal: AbortSignal) {
+  const report = await services.job(id, signal);
+  return report?.isArchived ? undefined : report;
 }
 
 async function fetchEach<Report>(

@@ -61,10 +61,13 @@ export interface Capacity {
   /** the size of keys and values */
   bytes: Int64;
   keys: number;
+  /** the limit of all namespaces together */
+  total_bytes?: Int64 | undefined;
 }
 export const Capacity: MessageType<Capacity> = messageType('mesoctl.store.v1.Capacity', () => [
   { no: 1, name: "bytes", label: 'required', kind: 'scalar', scalar: 'uint64' },
   { no: 2, name: "keys", label: 'required', kind: 'scalar', scalar: 'uint32' },
+  { no: 3, name: "total_bytes", label: 'optional', kind: 'scalar', scalar: 'uint64' },
 ]);
 
 /** Applies all changes atomically. */

@@ -276,18 +276,18 @@ describe('an array', () => {
     expect(world.ends).toEqual(['failed 9']);
   });
 
-  it('keeps its outcomes for 7 days, and cannot be retried afterwards', () => {
+  it('keeps its outcomes for 30 days, and cannot be retried afterwards', () => {
     const world = new MemberSimulation().start({ array: '0-1' }).exit(0, 1).succeed();
     // Nothing expires for ten minutes after a forward step, so the clock steps to eleven minutes before the deadline.
-    world.aheadMs = 7 * DAY_MS - 660_000;
+    world.aheadMs = 30 * DAY_MS - 660_000;
     expect(world.takeOver().wait(600).members().length).toBe(2);
     expect([world.wait(60).members(), world.storedKinds, world.newest.members?.failed]).toEqual([[], [], 1]);
     expect(retry(world)).toMatchObject({ status: 409, message: expect.stringContaining('expired') });
   });
 
-  it('keeps its outcomes when the clock is briefly ahead by more than 7 days', () => {
+  it('keeps its outcomes when the clock is briefly ahead by more than 30 days', () => {
     const world = new MemberSimulation().start({ array: '0-1' }).exit(0, 1).succeed();
-    world.aheadMs = 8 * DAY_MS;
+    world.aheadMs = 31 * DAY_MS;
     world.takeOver().wait(60);
     world.aheadMs = 0;
     expect(world.wait(700).members().length).toBe(2);

@@ -9,6 +9,7 @@ import type { Run } from '../../../src/services/records/jobs.js';
 import { runIdFromTaskId } from '../../../src/services/records/run-id.js';
 import type { JobSpec, RunSpec, Schedule } from '../../../src/services/spec/job-spec.js';
 import { nextDue } from '../../../src/services/spec/schedule/next-due.js';
+import { compressJob, decompressJob } from '../../../src/services/store/archived-jobs.js';
 import type * as mesos from '../../../src/wire/gen/mesos.js';
 import type { FakeTask } from './cluster.js';
 import { ServicesSimulation, type ServicesSimulationOptions, START_UNIX_MS } from './services-simulation.js';
@@ -48,17 +49,26 @@ export function jobSpec(schedules: readonly Schedule[], run: Partial<RunSpec> = 
   return { id: 'report', labels: {}, run: runSpec(run), schedules };
 }
 
+export function archiveOptions(space = { bytes: Number.POSITIVE_INFINITY }) {
+  return { compress: compressJob, decompress: decompressJob, maxBytes: () => space.bytes };
+}
+
 export class JobSimulation extends ServicesSimulation {
   /** The number of times that each run's command started, by run id. */
   readonly begun = new Map<string, number>();
+  /** The part of the store that the job archive may use. */
+  readonly archiveSpace: { bytes: number };
   readonly #begunTasks = new WeakSet<FakeTask>();
 
   constructor(options: Omit<ServicesSimulationOptions, 'jobs'> = {}) {
     const clockSteps = new ClockStepDetector(RUN_DEADLINE_SETTLE_MS, { monotonicMs: 0, unixMs: START_UNIX_MS });
+    const archiveSpace = { bytes: Number.POSITIVE_INFINITY };
+    const archive = archiveOptions(archiveSpace);
     super({
       ...options,
-      jobs: () => new JobScheduler({ random: seededRandom(options.seed ?? 1), nextDue, clockSteps }),
+      jobs: () => new JobScheduler({ random: seededRandom(options.seed ?? 1), nextDue, clockSteps, archive }),
     });
+    this.archiveSpace = archiveSpace;
     this.cluster.addAgent('a1', 100);
   }
 

@@ -217,7 +217,15 @@ export class ServicesSimulation {
     const records = [...this.stored.values()];
     this.#events = [
       { kind: 'loaded', records: records.filter(({ kind }) => kind === 'app'), hasMore: true },
-      { kind: 'loaded', records: records.filter(({ kind }) => kind !== 'app'), clusterId: this.clusterId },
+      {
+        kind: 'loaded',
+        records: records.filter(({ kind }) => kind !== 'app' && kind !== 'archived-job'),
+        clusterId: this.clusterId,
+      },
+      {
+        kind: 'job-archive',
+        entries: records.flatMap((record) => (record.kind === 'archived-job' ? record.entry : [])),
+      },
     ];
     return core;
   }

@@ -10,6 +10,8 @@ export class MemoryStore {
   /** Whether the first unanswered write is applied. */
   appliesUnanswered = false;
   unanswered = 0;
+  /** The number of entries that listings have returned. */
+  listed = 0;
   #revision = 0;
 
   constructor(readonly limitBytes = 128 * 2 ** 20) {}
@@ -23,8 +25,12 @@ export class MemoryStore {
     this.unanswered = 0;
   }
 
-  async *list(): AsyncGenerator<StoreEntry, void> {
-    yield* [...this.entries.values()].sort((a, b) => (a.key < b.key ? -1 : 1));
+  async *list(prefix = '', after = ''): AsyncGenerator<StoreEntry, void> {
+    const selected = [...this.entries.values()].filter(({ key }) => key.startsWith(prefix) && key > after);
+    for (const entry of selected.sort((a, b) => (a.key < b.key ? -1 : 1))) {
+      this.listed++;
+      yield entry;
+    }
   }
 
   async read(keys: readonly string[]): Promise<readonly StoreEntry[]> {

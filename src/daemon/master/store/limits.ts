@@ -73,7 +73,7 @@ export function computeNamespaceCapacity(
   const othersBytes = all.reduce((sum, { bytes, name }) => sum + (name === namespace ? 0 : Number(bytes)), 0);
   const maxBytes = namespace === SERVICES_NAMESPACE ? limits.total_bytes : limits.namespace_bytes;
   const bytes = Math.min(Number(maxBytes), Number(limits.total_bytes) - othersBytes);
-  return { bytes: Math.max(0, bytes), keys: limits.namespace_keys };
+  return { bytes: Math.max(0, bytes), keys: limits.namespace_keys, total_bytes: limits.total_bytes };
 }
 
 /** Write rate limit per namespace. The log retains 64 MiB, so a master that was offline for 15 s needs no snapshot. */

@@ -96,7 +96,7 @@ function changeAppsAndJobs(
   const { apps, boundRoles, isDryRun, jobs = [] } = request;
   if (jobs.length === 0) return apps.length === 0 ? { type: 'planned', steps: [] } : changeApps(context, request, by);
   const scheduler = assertPresent(context.options.jobs, 'a core that receives changes of jobs schedules jobs');
-  const versionOf = (id: string) => scheduler.view.jobs.get(id)?.version ?? null;
+  const versionOf = (id: string) => scheduler.view.findJob(id)?.version ?? null;
   if (jobs.some(({ basedOn, change }) => versionOf(jobIdInChange(change)) !== basedOn)) return { type: 'stale' };
   const changes = jobs.map(({ change }) => ({ ...change, account: by.principal, boundRoles }));
   const refusal = checkRoleShare(context, apps, changes) ?? scheduler.checkAll(changes, context.jobsHost);

@@ -9,7 +9,7 @@ import { isReleaseActive, type Project, type Release } from '../../records/proje
 import { hostUsersOf } from '../../spec/app-traits.js';
 import { withProjectProtectionOf } from '../../spec/completion/rollback-spec.js';
 import { isDeepEqual, withBackupOf } from '../../spec/configuration.js';
-import { type ProjectSpec, type ServiceSpec, serviceNameOf } from '../../spec/project-spec.js';
+import { type ProjectSpec, projectNameOf, type ServiceSpec, serviceNameOf } from '../../spec/project-spec.js';
 import { isReplacedBy } from '../../spec/succession.js';
 import { handleChangeRequest } from '../changes/requests.js';
 import { choosesImages, findService, rollbackTargetOf, targetOf } from '../model/releases.js';
@@ -334,6 +334,7 @@ function deleteProject(
       jobIds: [child.spec.id],
     };
   for (const id of ids.toReversed()) deployService(context, { ...latest, plan: { ...latest.plan, by } }, id, null);
+  context.options.jobs?.purgeArchive(({ id }) => projectNameOf(id) === latest.project, context.jobsHost);
   if (deletesVolumes) deleteProjectVolumes(context, latest.plan.spec);
   context.projectChanged(latest.project);
   for (const release of context.state.projects.get(latest.project) ?? []) removeRelease(context, release);

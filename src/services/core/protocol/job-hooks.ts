@@ -19,6 +19,7 @@ import type { TaskTemplate } from '../../spec/app-spec.js';
 import type { JobSpec, RunSpec } from '../../spec/job-spec.js';
 import type { RunLimitTable } from '../model/run-limits.js';
 import type { SecretCatalogView } from '../model/secret-catalog.js';
+import type { ArchivedJob } from './job-archive.js';
 import type { JobChange, JobChangeResult, JobEvent, JobRecord, JobRecordId, JobsView } from './job-protocol.js';
 import type { KillRequest, ServicesEffect, ServicesEvent, TaskToReconcile } from './protocol.js';
 
@@ -98,6 +99,10 @@ export interface JobSchedulerHooks {
   readonly queue: JobQueueHooks;
   /** Loads all job and run records. Called before any other method. */
   load(records: readonly JobRecord[], host: JobSchedulerContext): void;
+  /** Adds the stored entries of the job archive, which arrive after the other records. */
+  loadArchive(entries: readonly ArchivedJob[], host: JobSchedulerContext): void;
+  /** Deletes archived jobs, so that a new team or project does not inherit those of a deleted one with its name. */
+  purgeArchive(matches: (entry: ArchivedJob) => boolean, host: JobSchedulerContext): void;
   request(event: JobEvent, host: JobSchedulerContext): void;
   /**
    * Validates the definitions and new runs in `changes` without applying them. Returns a refusal, or undefined if all

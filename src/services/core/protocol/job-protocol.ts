@@ -1,20 +1,12 @@
 /** Job-specific events, effects and records of the services core. */
 
 import type { BoundRoles } from '../../../security/rules/shares.js';
-import type { Job, OutcomeCounts, Run, RunMember } from '../../records/jobs.js';
+import type { Job, Run, RunMember } from '../../records/jobs.js';
 import type { QueuedRun } from '../../records/queues.js';
 import type { ImageDigests } from '../../spec/image-digests.js';
 import type { JobSpec, RequestedRunCondition, RunSettings } from '../../spec/job-spec.js';
 import type { SpecErrors } from '../../spec/spec-errors.js';
-
-/** The outcomes of up to 1,000 consecutive members of a run. */
-export interface OutcomePage {
-  readonly runId: string;
-  readonly number: number;
-  readonly counts: OutcomeCounts;
-  /** The outcomes in the format of outcome-pages.ts. */
-  readonly text: string;
-}
+import type { ArchivedJob, JobArchiveView, OutcomePage } from './job-archive.js';
 
 /** The usage of accounts at the time `at`, largest first (account-usage.ts). */
 export interface UsageRecord {
@@ -34,11 +26,13 @@ export type JobRecord =
   /** A member of a run. `spec` is omitted, because the run's record contains it. */
   | { readonly kind: 'member'; readonly member: Omit<Run, 'spec'> }
   | { readonly kind: 'outcomes'; readonly page: OutcomePage }
+  | { readonly kind: 'archived-job'; readonly entry: ArchivedJob }
   /** A job's finished runs, newest first. */
   | { readonly kind: 'runs'; readonly jobId: string; readonly runs: readonly Run[] };
 
 export type JobRecordId =
   | { readonly kind: 'job' | 'runs' | 'member' | 'outcomes'; readonly id: string }
+  | { readonly kind: 'archived-job'; readonly id: string; readonly dataBytes: number }
   | { readonly kind: 'run'; readonly jobId: string; readonly id: string };
 
 /** A change, with the account that requests it and the roles that the account is bound to. */
@@ -145,14 +139,17 @@ export type JobEffect = {
 /** Read-only view of jobs and runs, consistent between core steps. */
 export interface JobsView {
   readonly queue: QueueView;
+  /** The jobs that are not archived. The methods that take an id also find archived jobs and their runs. */
   readonly jobs: ReadonlyMap<string, Job>;
+  readonly archive: JobArchiveView;
+  findJob(jobId: string): Job | undefined;
   /** The runs and members whose task is being killed because its launch timed out, each with a description. */
   readonly stalls: ReadonlyMap<string, string>;
   /** Returns the active runs, then the finished ones, newest first. */
   runsOf(jobId: string): readonly Run[];
   /** Returns an active or finished run. */
   findRun(runId: string): Run | undefined;
-  /** Returns the members that have had a task, in ascending order from `fromIndex`. Outcomes expire after 7 days. */
+  /** Returns the members that have had a task, in ascending order from `fromIndex`. Outcomes expire after 30 days. */
   membersOf(runId: string, fromIndex?: number): Iterable<RunMember>;
   /** Returns the members that have a task or wait for a retry, by index. */
   activeMembersOf(runId: string): ReadonlyMap<number, Run>;

@@ -35,6 +35,7 @@ import type { ScopeAddresses } from '../model/scope-index.js';
 import type { SecretListChange } from '../model/secret-catalog.js';
 import type { WorkloadLoad } from '../model/view.js';
 import type { FrameworkRestoreFields } from '../restore/record/restore-record.js';
+import type { ArchivedJob } from './job-archive.js';
 import type {
   ConditionalJobChange,
   JobChangeResult,
@@ -173,6 +174,7 @@ export type ServicesEvent =
     }
   /** The outcome of a `call-controller` effect. Each effect has exactly one, unless the term ends first. */
   | { readonly kind: 'controller-result'; readonly id: string; readonly result: ControllerResult }
+  | { readonly kind: 'job-archive'; readonly entries: readonly ArchivedJob[] }
   | JobEvent
   | { readonly kind: 'tick' };
 

@@ -30,6 +30,8 @@ export function storedRecordIdOf(record: NamedRecord): Exclude<StoredRecordId, {
       return { kind: record.kind, id: record.id };
     case 'job':
       return { kind: 'job', id: record.job.spec.id };
+    case 'archived-job':
+      return { kind: 'archived-job', id: record.entry.id, dataBytes: record.entry.data.length };
     case 'member':
       return { kind: 'member', id: record.member.id };
     case 'outcomes':

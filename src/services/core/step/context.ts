@@ -62,6 +62,8 @@ const BATCH_MS = 5_000;
 
 const NO_JOBS: JobsView = {
   jobs: new Map(),
+  archive: { isLoaded: true, misses: 0, entries: new Map() },
+  findJob: () => undefined,
   stalls: new Map(),
   queue: { list: () => [], find: () => undefined, findWithoutPosition: () => undefined },
   runsOf: () => [],

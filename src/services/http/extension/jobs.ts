@@ -23,6 +23,7 @@ import type { BatchSettings } from '../../spec/job-spec.js';
 import { mapJobFiles, withoutContent } from '../../spec/secrets/file-map.js';
 import { isSpecErrors } from '../../spec/spec-errors.js';
 import type { ApiRequest, JsonFields } from '../api-request.js';
+import { waitForArchive } from '../archive-wait.js';
 import { toJsonArrayInTimeSlices } from '../in-slices.js';
 import { jobSpecFromRequest, submitJobChange, visibleRuns } from '../metronome/metronome-api.js';
 import { ErrorReply, isErrorReply, jsonReply, type Reply } from '../reply.js';
@@ -32,14 +33,28 @@ import { VisibleQueue } from './queue.js';
 /** Maximum number of members that one request reads, because reading a whole array would block the scheduler. */
 const MAX_MEMBERS_READ = 5_000;
 
-/** Lists all visible jobs, or those that a `name` parameter selects by their name or, among the caller's own, their label. */
+/**
+ * Lists all visible jobs, or those that a `name` parameter selects by their name or, among the caller's own, their label.
+ * Only a name selects an archived job.
+ */
 export async function listJobs(request: ApiRequest): Promise<Reply> {
   const { permissions, services } = request;
   const names = request.query.getAll('name');
   const [ids, labels] = [new Set(names.map(jobIdOfName)), new Set<string | undefined>(names)];
   const isSelected = (job: Job) =>
     names.length === 0 || ids.has(job.spec.id) || (isOwnSubmission(request, job) && labels.has(labelOfJob(job.spec)));
-  const jobs = [...services.jobs.jobs.values()].filter((job) => isSelected(job) && permissions.maySee(job.spec.run));
+  const findArchived = () =>
+    [...ids].flatMap((id) => (services.jobs.jobs.has(id) ? [] : (services.jobs.findJob(id) ?? [])));
+  const { misses } = services.jobs.archive;
+  let archived = findArchived();
+  if (services.jobs.archive.misses > misses) {
+    const unavailable = await waitForArchive(services);
+    if (unavailable !== undefined) return unavailable;
+    archived = findArchived();
+  }
+  const jobs = [...services.jobs.jobs.values(), ...archived].filter(
+    (job) => isSelected(job) && permissions.maySee(job.spec.run),
+  );
   const queue = new VisibleQueue(request);
   const write = (job: Job): JobReport[] => [buildJobListEntry(request, job, queue)];
   return { status: 200, body: await toJsonArrayInTimeSlices(jobs, write, { before: '{"jobs":[', after: ']}' }) };
@@ -79,7 +94,7 @@ export function buildJobListEntry(request: ApiRequest, job: Job, queue = new Vis
 
 export function showJob(request: ApiRequest, id: string): Reply {
   const { permissions, services } = request;
-  const job = services.jobs.jobs.get(id);
+  const job = services.jobs.findJob(id);
   if (job === undefined || !permissions.maySee(job.spec.run)) return unknownJob(id);
   return jsonReply({
     ...buildJobReport(request, job, new VisibleQueue(request)),
@@ -95,7 +110,7 @@ function findFailedStage(request: ApiRequest, job: Job): JobReport['failedStage'
   const { permissions, services } = request;
   const stages = new Set([job.spec.id]);
   for (const id of stages) {
-    const stage = services.jobs.jobs.get(id);
+    const stage = services.jobs.findJob(id);
     if (stage === undefined || !permissions.maySee(stage.spec.run)) continue;
     const run = visibleRuns(request, id).find(({ blockedBy, state }) => state !== 'skipped' || blockedBy);
     if (run !== undefined && !isRunFinished(run)) continue;
@@ -119,6 +134,7 @@ export function buildJobReport(request: ApiRequest, job: Job, queue: VisibleQueu
   return {
     ...job,
     isOwnSubmission: isOwnSubmission(request, job) || undefined,
+    isArchived: !request.services.jobs.jobs.has(job.spec.id) || undefined,
     project: findOwningProject(request.services.view, job.spec),
     verdict: judgeJob({
       spec: job.spec,
@@ -187,7 +203,7 @@ function unknownJob(id: string): ErrorReply {
 /** Creates or replaces a job. Omitted fields get their defaults. `?new=true` and `?basedOn=VERSION` are preconditions. */
 export async function putJob(request: ApiRequest, id: string, { isDryRun = false } = {}): Promise<Reply> {
   const fields = await request.readFields();
-  const before = request.services.jobs.jobs.get(id);
+  const before = request.services.jobs.findJob(id);
   if (before !== undefined && !request.permissions.maySee(before.spec.run))
     return new ErrorReply(403, forbiddenIdMessage(id));
   const spec = jobSpecFromRequest(request, fields, { id, before: before?.spec });
@@ -216,7 +232,7 @@ export async function startRun(request: ApiRequest, id: string): Promise<Reply> 
   if (env !== undefined && !isTexts(env)) return new ErrorReply(422, '"env" must be an object with string values');
   const batch = readRunRequest(fields);
   if (isSpecErrors(batch)) return new ErrorReply(422, batch.message, { details: batch.details });
-  const job = request.services.jobs.jobs.get(id);
+  const job = request.services.jobs.findJob(id);
   const inheritance = job && whyNotInherit(request, job, { args, env });
   if (inheritance !== undefined) return new ErrorReply(403, inheritance);
   const isAttached = readsAllOutput(fields, { ...job?.spec.run, ...batch.settings });
@@ -229,7 +245,7 @@ export async function retryRun(request: ApiRequest, id: string, runId: string): 
   const { jobs } = request.services;
   const run = jobs.runsOf(id).find((one) => one.id === runId);
   const given = run?.given?.hasDefinition ? run.spec.run : run?.given?.settings;
-  const isAttached = !isErrorReply(fields) && readsAllOutput(fields, { ...jobs.jobs.get(id)?.spec.run, ...given });
+  const isAttached = !isErrorReply(fields) && readsAllOutput(fields, { ...jobs.findJob(id)?.spec.run, ...given });
   const change = { type: 'retry-run', jobId: id, runId, isAttached } as const;
   return refusalIfUnknown(request, id) ?? submitJobChange(request, change, 201, writeNewRun);
 }
@@ -260,7 +276,7 @@ export function setJobSchedulesEnabled(request: ApiRequest, id: string, isEnable
 }
 
 function refusalIfUnknown(request: ApiRequest, id: string): ErrorReply | undefined {
-  const job = request.services.jobs.jobs.get(id);
+  const job = request.services.jobs.findJob(id);
   return job === undefined || !request.permissions.maySee(job.spec.run) ? unknownJob(id) : undefined;
 }
 

@@ -277,7 +277,7 @@ function metronomeRuns(request: ApiRequest, id: string): readonly Run[] {
 }
 
 function findJob({ permissions, services }: ApiRequest, id: string): Job | ErrorReply {
-  const job = services.jobs.jobs.get(id);
+  const job = services.jobs.findJob(id);
   return job !== undefined && permissions.maySee(job.spec.run) ? job : new ErrorReply(404, 'Job not found', { id });
 }
 

@@ -175,14 +175,14 @@ function prepareJobAction(request: ApiRequest, { action, if_version, name }: Act
       : [{ type: 'switch-job', jobId, isEnabled: action === 'resume' }];
   return {
     change: jobsChange(request, changes),
-    respond: (): ChangeResponse => ({ kind: 'job', name: jobId, version: services.jobs.jobs.get(jobId)?.version }),
+    respond: (): ChangeResponse => ({ kind: 'job', name: jobId, version: services.jobs.findJob(jobId)?.version }),
   };
 }
 
 function prepareRunAction(request: ApiRequest, action: Action<'run'>): Submission | Promise<Submission> {
   const { permissions, services } = request;
   const run = services.jobs.findRun(jobIdOfName(action.name));
-  const job = run && services.jobs.jobs.get(run.jobId);
+  const job = run && services.jobs.findJob(run.jobId);
   if (run === undefined || job === undefined || ![run, job].every(({ spec }) => permissions.maySee(spec.run)))
     throw notFound('run', action.name);
   const { id: runId, jobId } = run;

@@ -129,7 +129,7 @@ export function planStateOf({ permissions, services: { jobs, view } }: ApiReques
       };
     },
     job(id) {
-      const job = jobs.jobs.get(id);
+      const job = jobs.findJob(id);
       return job !== undefined && permissions.maySee(job.spec.run) ? job : undefined;
     },
     enforcesRole: (id) => view.groups.get(`/${segmentsOf(id)[0]}`)?.enforceRole === true,

@@ -6,7 +6,8 @@ interface Collection<Item> {
   readonly items: Iterable<Item>;
   keyOf(item: Item): string;
   isVisible(item: Item): boolean;
-  toResource(item: Item): object;
+  /** Returns undefined if the item no longer exists. */
+  toResource(item: Item): object | undefined;
 }
 
 /**
@@ -33,5 +34,6 @@ export async function pageReply<Item>(
   trim();
   const next = beyond === undefined ? '' : `,"next":${JSON.stringify(first.at(-1)?.[0])}`;
   const frame = { before: '{"items":[', after: `]${next}}` };
-  return { status: 200, body: await toJsonArrayInTimeSlices(first, ([, item]) => [toResource(item)], frame) };
+  const write = ([, item]: (typeof first)[number]) => [toResource(item)].filter((one) => one !== undefined);
+  return { status: 200, body: await toJsonArrayInTimeSlices(first, write, frame) };
 }

@@ -177,7 +177,7 @@ function readApp({ permissions, services: { view } }: ApiRequest, id: string, ve
 }
 
 function readJob(request: ApiRequest, id: string) {
-  const job = request.services.jobs.jobs.get(id);
+  const job = request.services.jobs.findJob(id);
   if (job === undefined || !request.permissions.maySee(job.spec.run)) return undefined;
   return toJobResource(buildJobReport(request, job, new VisibleQueue(request), MAX_RUNS_IN_JOB));
 }

@@ -59,7 +59,7 @@ function describeLock({ services }: ApiRequest, refused: ServicesChange, deploym
 
 /** Builds a change of jobs only. It is based on their current versions, so a concurrent change makes it stale. */
 export function jobsChange({ services }: ApiRequest, changes: readonly JobChange[]): AppsChange {
-  const versionOf = (one: JobChange) => services.jobs.jobs.get(jobIdInChange(one))?.version ?? null;
+  const versionOf = (one: JobChange) => services.jobs.findJob(jobIdInChange(one))?.version ?? null;
   return {
     type: 'apps',
     apps: [],
@@ -102,7 +102,7 @@ export function requireApp({ permissions, services }: ApiRequest, name: string):
 
 /** Returns the job. Throws NOT_FOUND if it does not exist or the caller may not see it. */
 export function requireJob(request: ApiRequest, name: string): Job {
-  const job = request.services.jobs.jobs.get(jobIdOfName(name));
+  const job = request.services.jobs.findJob(jobIdOfName(name));
   if (job !== undefined && request.permissions.maySee(job.spec.run)) return job;
   throw jobNotFound(request, name);
 }

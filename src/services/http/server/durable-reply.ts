@@ -11,6 +11,7 @@ import type { Exchange } from '../../../http/exchange.js';
 import { IDEMPOTENCY_KEY_HEADER, IDEMPOTENCY_STATUS_HEADER, MAX_IDEMPOTENCY_KEY_CHARS } from '../../api/headers.js';
 import type { ActiveScheduler, OnAccepted } from '../../shell/services.js';
 import type { IdempotencyReceipt } from '../../store/receipts.js';
+import { runWithArchive } from '../archive-wait.js';
 import type { Reply } from '../reply.js';
 import { ErrorReply, isErrorReply } from '../reply.js';
 
@@ -94,7 +95,7 @@ async function run(request: DurableRequest, route: Route, identity?: RequestIden
       )
     );
   };
-  const routed = Promise.resolve().then(route);
+  const routed = Promise.resolve().then(() => runWithArchive(request.services, route));
   const reply = await routed;
   if (reply === undefined || (await request.services.whenDurable())) return reply;
   return isAccepted ? OUTCOME_UNKNOWN : NOT_APPLIED;

@@ -43,6 +43,8 @@ export class FakeServices implements ActiveScheduler {
   readonly runs = new Map<string, Run[]>();
   readonly jobs = {
     jobs: new Map<string, Job>(),
+    archive: { isLoaded: true, misses: 0, entries: new Map() },
+    findJob: (id: string): Job | undefined => this.jobs.jobs.get(id),
     runsOf: (id: string): readonly Run[] => this.runs.get(id) ?? [],
     findRun: (id: string) => [...this.runs.values()].flat().find((run) => run.id === id),
     queue: { list: () => [], find: () => undefined, findWithoutPosition: () => undefined },

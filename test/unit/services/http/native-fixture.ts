@@ -14,6 +14,7 @@ import { RequestDispatcher, type RequestDispatcherOptions } from '../../../../sr
 import { nextDue } from '../../../../src/services/spec/schedule/next-due.js';
 import type { SecretInfo } from '../../../../src/wire/gen/mesoctl-secrets.js';
 import type { Offer_Operation, TaskState } from '../../../../src/wire/gen/mesos.js';
+import { archiveOptions } from '../../../sim/services/job-simulation.js';
 import { ROLE } from '../../../sim/services/reserving-cluster.js';
 import { ResidentSimulation } from '../../../sim/services/resident-simulation.js';
 import { startPort } from './fixture.js';
@@ -34,7 +35,7 @@ export async function startNativePort({
 }: Partial<RequestDispatcherOptions> & { readonly acls?: Acls } = {}) {
   const operations: Offer_Operation[] = [];
   const world = new ResidentSimulation({
-    jobs: () => new JobScheduler({ random: seededRandom(1), nextDue }),
+    jobs: () => new JobScheduler({ random: seededRandom(1), nextDue, archive: archiveOptions() }),
     onEffect: (effect) => {
       if (effect.kind === 'accept') operations.push(...effect.operations);
       if (effect.kind === 'answer' || effect.kind === 'job-answer') void dispatcher.answer(effect);

@@ -110,15 +110,15 @@ it('is refused only for the services with data that an active release changes', 
   expect([(await run('files')).status, (await run('web')).status]).toEqual([200, 200]);
 });
 
-it('is deleted with its project, or a day after its run', async () => {
+it('is archived a day after its run, and deleted with its project', async () => {
   const { ask, machine, report, run, runOf, world } = await start({ web: WEB });
   report('TASK_FINISHED', runOf(await run('web')).taskId);
   world.advance(25 * 3_600_000);
-  expect(machine.jobs.jobs.size).toBe(0);
+  expect([machine.jobs.jobs.size, machine.jobs.archive.entries.size]).toEqual([0, 1]);
   await run('web');
   await ask('POST', 'runs', { document: { kind: 'job', name: 'shop/named', cmd: 'true', role: ROLE } });
   await ask('DELETE', 'projects/shop');
-  expect([...machine.jobs.jobs.keys()]).toEqual(['shop.named']);
+  expect([...machine.jobs.jobs.keys(), ...machine.jobs.archive.entries.keys()]).toEqual(['shop.named']);
 });
 
 it('refuses other teams, viewers, pods and incomplete requests', async () => {

@@ -1,0 +1,97 @@
+/** Unnamed jobs that ended more than a day ago, as clients of the APIs see them. */
+import { expect, it } from 'vitest';
+import { ROLE } from '../../../sim/services/reserving-cluster.js';
+import { startNativePort } from './native-fixture.js';
+
+const HOUR_MS = 3_600_000;
+const JOB = { kind: 'job', cmd: './sweep', role: ROLE, labels: { 'mesoctl.name': 'sweep' } };
+
+/** Runs an array whose index 2 fails, and lets a weekend pass. */
+async function startOnMonday() {
+  const lab = await startNativePort();
+  const { as, converge, port, report, world } = lab;
+  const { job, name: run } = (await as('ann').ask('POST', 'runs', { document: { ...JOB, array: '1-3' } })).json;
+  converge();
+  report('TASK_FAILED', `${run}_2`);
+  report('TASK_FINISHED');
+  const wait = (hours: number) => {
+    world.aheadMs += hours * HOUR_MS;
+    world.post({ kind: 'tick' });
+    world.advance(1_000);
+  };
+  wait(64);
+  const get = (path: string, authorization = 'ann') => port.ask('GET', path, undefined, { authorization });
+  return { ...lab, get, job: job as string, run: run as string, wait };
+}
+
+it('explains an archived job, and retries its failed indexes', async () => {
+  const { as, get, job, machine, run, wait, world } = await startOnMonday();
+  wait(26 * 24);
+  world.restart();
+  world.settle();
+  expect((await get(`/mesoctl/v1/jobs/${job}`)).json).toMatchObject({
+    isArchived: true,
+    verdict: { code: 'run-failed' },
+    runs: [{ id: run, failedIndex: 2 }],
+  });
+  expect((await get(`/mesoctl/v2/runs/${run}`)).status).toBe(200);
+  expect((await get(`/mesoctl/v1/jobs/${job}/runs/${run}/members?state=failed`)).json.members).toMatchObject([
+    { index: 2 },
+  ]);
+  expect((await as('ann').act('run', run, 'retry')).status).toBe(200);
+  expect(machine.jobs.runsOf(job).map(({ spec }) => spec.run.array)).toEqual(['2', '1-3']);
+  expect((await get('/mesoctl/v1/jobs')).json.jobs).toMatchObject([{ spec: { id: job } }]);
+});
+
+it('forgets a job after 30 days', async () => {
+  const { get, job, wait } = await startOnMonday();
+  wait(28 * 24);
+  expect((await get(`/mesoctl/v1/jobs/${job}`)).status).toBe(404);
+});
+
+it('omits archived jobs from lists, searches, problems, metrics and labels', async () => {
+  const { get, job } = await startOnMonday();
+  const ofExtension = ['jobs', 'jobs?name=sweep', 'queue?all=true', 'problems', 'secret-uses', 'image-uses', 'needs'];
+  const others = ['/mesoctl/v2/jobs', '/mesoctl/v2/runs', '/v1/jobs', '/metrics/prometheus'];
+  for (const path of [...ofExtension.map((one) => `/mesoctl/v1/${one}`), ...others]) {
+    const { status, text } = await get(path, 'ops');
+    expect([path, status, text.includes(job)]).toEqual([path, 200, false]);
+  }
+});
+
+it('evaluates a condition on an archived job, and leaves it archived', async () => {
+  const { as, job, machine } = await startOnMonday();
+  const stateAfter = async (on: string) => {
+    const { json } = await as('ann').ask('POST', 'runs', { document: JOB, after: [{ job, on }] });
+    return machine.jobs.findRun(json.name)?.state;
+  };
+  expect([await stateAfter('success'), await stateAfter('failure')]).toEqual(['skipped', 'starting']);
+  expect(machine.jobs.jobs.has(job)).toBe(false);
+});
+
+it('protects an archived job from other roles, and lets its owner delete it', async () => {
+  const { apply, as, get, job, run } = await startOnMonday();
+  const bob = as('bob');
+  const document = { ...JOB, role: 'other' };
+  const replies = [
+    await get(`/mesoctl/v1/jobs/${job}`, 'bob'),
+    await bob.act('run', run, 'retry'),
+    await bob.ask('DELETE', `jobs/${job}`),
+    await bob.ask('POST', 'runs', { document, after: [{ job, on: 'any' }] }),
+    await bob.ask('POST', 'runs', { document: { ...document, name: job } }),
+    await apply([{ ...JOB, name: 'child', after: [job] }]),
+  ];
+  expect(replies.filter(({ status }) => status < 400)).toEqual([]);
+  expect((await as('ann').ask('DELETE', `jobs/${job}`)).status).toBe(200);
+  expect((await get(`/mesoctl/v1/jobs/${job}`)).status).toBe(404);
+});
+
+it('deletes the archived jobs of a deleted team', async () => {
+  const { job, machine, world } = await startOnMonday();
+  const setTeams = (...names: string[]) => {
+    world.post({ kind: 'teams', teams: new Map(names.map((name) => [name, { name, policy: {} }])) });
+    world.settle();
+    return machine.jobs.findJob(job) !== undefined;
+  };
+  expect([setTeams(ROLE, 'other'), setTeams(ROLE), setTeams()]).toEqual([true, true, false]);
+});
