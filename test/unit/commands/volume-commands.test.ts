@@ -199,16 +199,25 @@ test.each([
   expect(await planImport(reference, other)).toContain(expected);
 });
 
-test('an import for which the agent has no room says how to make some', async () => {
+test.each([
+  [
+    { state: 'failed', reason: 'the agent lacks 1 cpus' },
+    'the agent lacks 1 cpus',
+    'mesoctl agent show n2',
+    'job stop JOB --requeue',
+  ],
+  [{ instanceId: 'other' }, 'their reservation was deleted meanwhile', 'mesoctl volume list', 'repeat the command'],
+  [{ state: 'lost' }, 'the agent has left the cluster', 'mesoctl agent list', 'another --agent'],
+])('an import advises on the cause if it finds the reservation %o', async (row, cause, command, advice) => {
   const services = { createReservation: async () => 'new', wipe: async () => undefined };
   const catalog = {
-    ofApp: async () => [{ instanceId: 'new', state: 'failed', reason: 'the agent lacks 1 cpus' }],
+    ofApp: async () => [{ instanceId: 'new', ...row }],
     callServices: (call: (client: object) => unknown) => call(services),
   } as unknown as VolumeCatalog;
   const agent = { agentId: 'S2', host: 'n2', list: async () => [] } as unknown as AgentVolumes;
   const request = { appId: '/shop:data', agent, signal: new AbortController().signal };
   await expect(withNewReservation(request, catalog, async () => undefined)).rejects.toMatchObject({
-    message: 'cannot create the volumes of shop:data on n2: the agent lacks 1 cpus',
-    suggestions: ['mesoctl agent show n2', expect.stringContaining('job stop JOB --requeue')],
+    message: `cannot create the volumes of shop:data on n2: ${cause}`,
+    suggestions: [command, expect.stringContaining(advice)],
   });
 });

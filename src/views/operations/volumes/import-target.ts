@@ -236,8 +236,16 @@ async function untilCreated(
     if (state === 'created' || state === 'importing') return;
     const network = found && ('place' in found ? found.networkVolumes?.find((one) => one.failure) : found.storage);
     if (network?.failure !== undefined) throw new MesoError('REFUSED', `${failure}: ${network.failure.message}`);
-    if (state !== 'creating')
-      throw new MesoError('REFUSED', `${failure}: ${reason ?? `the reservation is ${state}`}`, {
+    if (state === 'lost')
+      throw new MesoError('REFUSED', `${failure}: the agent has left the cluster`, {
+        suggestions: ['mesoctl agent list', 'choose another --agent'],
+      });
+    if (state !== 'creating' && state !== 'failed')
+      throw new MesoError('REFUSED', `${failure}: their reservation was deleted meanwhile`, {
+        suggestions: ['mesoctl volume list', 'repeat the command if the app or project still exists'],
+      });
+    if (state === 'failed')
+      throw new MesoError('REFUSED', `${failure}: ${reason ?? 'the reservation has failed'}`, {
         suggestions: [
           sh`mesoctl agent show ${host}`,
           'free resources there, for example with "mesoctl job stop JOB --requeue", or choose another --agent',
