@@ -4,6 +4,7 @@ import { getOrInsert } from '../../base/get-or-insert.js';
 import { groupBy } from '../../base/group-by.js';
 import { fromMilli, toMilli } from '../../offers/resources/resource-value.js';
 import type { AgentFeature } from '../../wire/agent-features.js';
+import { describeAgentObstacle } from '../api/messages/agent-obstacles.js';
 import type { TaskSize, WaitReason } from '../records/queues.js';
 import { type AgentGroup, groupAgents } from './agent-groups.js';
 import { isAgentLeaving, type OpenOffer, openOffer } from './open-offer.js';
@@ -83,8 +84,8 @@ interface FittingAgents {
   /** The agents that are neither draining nor avoided, and those of them that are connected. */
   readonly usable: Agents;
   readonly connected: Agents;
-  /** Host names of the agents that are draining or unreachable. */
-  readonly outOfService: readonly string[];
+  /** The agents that are draining, full or unreachable. */
+  readonly outOfService: Agents;
   /** The agents that have a maintenance window, the latest window first. */
   readonly withMaintenance: Agents;
 }
@@ -175,7 +176,7 @@ export class ClusterCapacity {
     return {
       usable,
       connected: this.#intern(usable.filter(({ isAway }) => isAway !== true)),
-      outOfService: members.filter((agent) => agent.isDraining || agent.isUnreachable === true).map(({ host }) => host),
+      outOfService: members.filter((agent) => agent.isDraining || agent.isUnreachable === true),
       withMaintenance: members
         .filter(({ unavailableAt }) => unavailableAt !== undefined)
         .sort((a, b) => (b.unavailableAt ?? 0) - (a.unavailableAt ?? 0)),
@@ -194,10 +195,8 @@ export class ClusterCapacity {
     const { agents, largest, missingFeature, outOfService, suitable, withMaintenance } = this.of(profile);
     if (!this.isKnown) return undefined;
     if (agents < nodes) return { type: 'too-large', agents, suitable, largest, missingFeature };
-    if (agents - outOfService.length < nodes) {
-      const others = outOfService.length > 1 ? `and ${outOfService.length - 1} more are` : 'is';
-      return { type: 'offers', isOutage: true, message: `${outOfService[0]} ${others} out of service` };
-    }
+    if (agents - outOfService.length < nodes)
+      return { type: 'offers', isOutage: true, message: describeOutage(outOfService) };
     const neededWithMaintenance = nodes - (agents - withMaintenance.length);
     const { host, unavailableAt = Infinity } = withMaintenance[neededWithMaintenance - 1] ?? {};
     if (profile.uninterruptedMs === undefined || at + profile.uninterruptedMs < unavailableAt) return undefined;
@@ -237,4 +236,12 @@ export function scalarNeedsOf({ amounts, volumes }: ResourceProfile): Readonly<R
   const volumeMb = volumes.reduce((sum, { size, type }) => sum + (type === 'root' ? size : 0), 0);
   const all = SCALAR_NAMES.map((name) => [name, fromMilli(amounts[name]) + (name === 'disk' ? volumeMb : 0)] as const);
   return Object.fromEntries(all.filter(([, value]) => value > 0));
+}
+
+function describeOutage([first, ...others]: Agents): string {
+  const isFull = first?.full !== undefined && first.isUnreachable !== true;
+  const more = others.length;
+  if (!isFull) return `${first?.host} ${others.length > 0 ? `and ${more} more are` : 'is'} out of service`;
+  const rest = others.length > 0 ? `, and ${more} more cannot start tasks` : '';
+  return `${first.host} ${describeAgentObstacle('draining', first.full)}${rest}`;
 }

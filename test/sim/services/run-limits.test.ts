@@ -85,23 +85,24 @@ describe('an account limit', () => {
     expect(sim.world.core.jobs.runsOf('late')[0]?.message).toContain('its account was at its limit');
   });
 
-  it.each([{ isDraining: true }, { isAway: true, isUnreachable: true }])(
-    'is not kept for a gang whose agent has %o',
-    (state) => {
-      const sim = new LimitedQueue(cpus(4));
-      const total = { cpus: 8, mem: 4096, disk: 0, gpus: 0 };
-      const changed = [{ id: 'a2', host: 'a2', attributes: [], total, isDraining: false, ...state }];
-      sim.world.post({ kind: 'agents', changed, gone: [], isWhole: false });
-      sim.submit('gang', { cpus: 2, nodes: 2 }, ALICE);
-      sim.submit('small', { cpus: 1 }, ALICE);
-      sim.advance(2000);
-      expect([sim.names, sim.waits]).toEqual([['small'], ['gang is waiting for an agent: a2 is out of service']]);
-      sim.end('small', 1);
-      sim.postAgents();
-      sim.advance(10_000);
-      expect(sim.names).toEqual(['small', 'gang', 'gang']);
-    },
-  );
+  it.each([
+    [{ isDraining: true }, 'is out of service'],
+    [{ isAway: true, isUnreachable: true }, 'is out of service'],
+    [{ isDraining: true, full: 'disk' }, 'is full (disk)'],
+  ])('is not kept for a gang whose agent has %o', (state, cause) => {
+    const sim = new LimitedQueue(cpus(4));
+    const total = { cpus: 8, mem: 4096, disk: 0, gpus: 0 };
+    const changed = [{ id: 'a2', host: 'a2', attributes: [], total, isDraining: false, ...state }];
+    sim.world.post({ kind: 'agents', changed, gone: [], isWhole: false });
+    sim.submit('gang', { cpus: 2, nodes: 2 }, ALICE);
+    sim.submit('small', { cpus: 1 }, ALICE);
+    sim.advance(2000);
+    expect([sim.names, sim.waits]).toEqual([['small'], [`gang is waiting for an agent: a2 ${cause}`]]);
+    sim.end('small', 1);
+    sim.postAgents();
+    sim.advance(10_000);
+    expect(sim.names).toEqual(['small', 'gang', 'gang']);
+  });
 
   it.each([
     claimStatus({ state: 'WAITING', reason: 'QUOTA_HEADROOM' }),
