@@ -34,6 +34,7 @@ import { parseEnvironment } from '../launch/request/task-request.js';
 import { getTerminalEnvVars } from '../task/local-terminal.js';
 import { type BatchFlags, parseBatchFlags, type RunConditionFlags, resolveRunConditions } from './batch-request.js';
 import { submitWithEnvironment } from './exported-environment.js';
+import { describeIgnoredInput } from './ignored-input.js';
 import { jobRunToJson } from './job-json.js';
 import { findRun, parseJobName } from './job-name.js';
 import {
@@ -103,6 +104,9 @@ export function runJob(
     const hasPath = input.exports === true || 'PATH' in variables || ENV_FILE_VARIABLE in variables;
     for (const warning of hasCommand ? await findSbatchHabits(input.words, hasImage || hasPath) : [])
       session.console.printMessage(`mesoctl: warning: ${warning}`);
+    const { array, nodes } = { ...stored, ...settings };
+    const ignoredInput = flags.interactive ? undefined : await describeIgnoredInput((array ?? nodes) !== undefined);
+    if (ignoredInput !== undefined) session.console.printMessage(`mesoctl: warning: ${ignoredInput}`);
     const after = await resolveRunConditions(flags, session);
     const common = { after, paused: flags.suspend || undefined, ...tie, ...attachmentOf(flags) };
     const submit = (request: RunRequest) =>
