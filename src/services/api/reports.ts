@@ -176,8 +176,9 @@ export type EvacuatedTask = {
   readonly shortfall?: { readonly ready: number; readonly wanted: number } | undefined;
   /** Set for an instance that stops and moves with its network volumes, and for such a volume without an instance. */
   readonly networkMove?: 'instance' | 'volume' | undefined;
-} & (
-  | { readonly state: 'job' }
+} & /** `run` is undefined if the caller may not see it, and before 0.5.0. */
+(
+  | { readonly state: 'job'; readonly run?: EvacuatedRun | undefined }
   /** The action `move` stops a member instead of replacing it, but no member of the agent while one has a `missingMember`. */
   | { readonly state: 'movable'; readonly isMember?: true | undefined; readonly missingMember?: string | undefined }
   /** `cause` explains why no replacement is ready yet, or what a `networkMove` is waiting for. */
@@ -186,6 +187,16 @@ export type EvacuatedTask = {
   | { readonly state: 'stopping'; readonly killInMs: number }
   | { readonly state: 'staying'; readonly reason: StayReason }
 );
+
+/** The run of a task on an agent. */
+export interface EvacuatedRun {
+  readonly id: string;
+  readonly label?: string | undefined;
+  readonly account?: string | undefined;
+  /** What the task has left of its time limit. Undefined if it has no limit, and 0 if it is being stopped. */
+  readonly limitInMs?: number | undefined;
+  readonly isPreemptible?: true | undefined;
+}
 
 /** Response of GET /mesoctl/v1/histories/ID: the app's versions, newest first. */
 export interface AppHistory {
@@ -231,6 +242,8 @@ export interface RunActivity {
   readonly deadlineAt?: number | undefined;
   /** The mean of the measured tasks over ten minutes, from 0 to 1. Undefined if none was measured. */
   readonly gpuUtilization?: number | undefined;
+  /** The first maintenance window that begins before the time limit of a task on its machine. `at` is in Unix ms. */
+  readonly maintenance?: { readonly host: string; readonly at: number } | undefined;
 }
 
 /**

@@ -3,7 +3,7 @@
  * diagnostics from agents.
  */
 
-import { formatAgeSince, formatCountWithNoun } from '../../base/text/format.js';
+import { formatAgeSince, formatCountWithNoun, formatElapsedMs } from '../../base/text/format.js';
 import { sh } from '../../base/text/shell-word.js';
 import { dueTimeText } from '../../services/api/messages/due-time.js';
 import { describePlan, shortRunName } from '../../services/api/messages/queue-messages.js';
@@ -160,6 +160,7 @@ export function explainJobState(report: JobReport, nowMs: number): WhyExplanatio
   return withEvidence(
     explainVerdict(verdict, spec.id),
     ...(run === undefined ? [] : describeRun(run, nowMs)),
+    run && explainMaintenance(run, nowMs),
     newest !== run && newest && describeNewerRun(newest),
     (run === undefined || !isRunActive(run)) && describeNextRun(report),
     failedStage && {
@@ -169,6 +170,20 @@ export function explainJobState(report: JobReport, nowMs: number): WhyExplanatio
     },
     verdict.code === 'secret-unavailable' ? ofSecret && { ...ofSecret, summary: '' } : ofSecret,
   );
+}
+
+/** Warns that a task of the run may still be running when the maintenance of its machine begins. */
+function explainMaintenance({ activity, ending, spec }: RunReport, nowMs: number): WhyExplanation | undefined {
+  if (activity?.maintenance === undefined || ending !== undefined) return undefined;
+  const { at, host } = activity.maintenance;
+  const when = at > nowMs ? `begins in ${formatElapsedMs(at - nowMs)}` : 'is due';
+  const limit = spec.run.timeoutSeconds === undefined ? 'the run has no time limit' : "the run's time limit ends later";
+  const summary = `The maintenance of ${host} ${when}, and ${limit}.`;
+  if (spec.run.preemptible === true) return { summary: `${summary} If it is killed, it returns to the queue.` };
+  return toEvidence(summary, {
+    text: 'Have the program save its work before then, or ask an administrator to move the window.',
+    commands: ['mesoctl maintenance show'],
+  });
 }
 
 function describeNewerRun(run: RunReport): string {

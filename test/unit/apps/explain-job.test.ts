@@ -3,6 +3,8 @@ import { describeJob } from '../../../src/cli/workloads/job/show-job.js';
 import { describeWaitReason } from '../../../src/services/api/messages/queue-messages.js';
 import { withJobVerdict } from '../../../src/services/compat/add-verdicts.js';
 import { adviseOnRun } from '../../../src/services/diagnosis/run-advice.js';
+import { describeActivity } from '../../../src/services/http/extension/run-activity.js';
+import type { Run } from '../../../src/services/records/jobs.js';
 import { explainJob, explainJobState } from '../../../src/views/explain/explain-job.js';
 import { QUEUED_GANG } from '../../harness/batch-reports.js';
 import { jobOf } from '../../harness/fake-services.js';
@@ -100,4 +102,25 @@ test.each([
   const [run] = jobOf('train', 'failed', 1).runs;
   expect(run && adviseOnRun({ ...run, state: 'waiting', endedAt: undefined }, queued)?.text).toMatch(advice);
   expect(describeWaitReason(queued)).toContain('n0 has room once tasks finish (');
+});
+
+test('why job warns if the time limit of a running run reaches into the maintenance of its machine', () => {
+  const job = jobOf('train', 'failed', 1);
+  const now = Date.now();
+  const explain = (timeoutSeconds: number) => {
+    const runs = job.runs.map((finished) => {
+      const spec = { ...finished.spec, run: { ...finished.spec.run, timeoutSeconds } };
+      const place = { agentId: 'S1', host: 'n1', launchedAt: now, ports: [] } as unknown as Run['place'];
+      const run = { ...finished, spec, place, state: 'running' as const, startedAt: now, endedAt: undefined };
+      const agent = { id: 'S1', host: 'n1', attributes: [], isDraining: false, unavailableAt: now + 7_200_000 };
+      const view = { agents: new Map([['S1', agent]]), usage: new Map() };
+      return { ...run, activity: describeActivity(run, { activeMembersOf: () => new Map() }, view, now) };
+    });
+    return explainJobState(withJobVerdict({ ...job, runs }), now);
+  };
+  expect(explain(7_200).summary).not.toContain('maintenance');
+  expect(explain(7_201)).toMatchObject({
+    summary: expect.stringContaining("The maintenance of n1 begins in 2h, and the run's time limit ends later."),
+    commands: ['mesoctl maintenance show'],
+  });
 });

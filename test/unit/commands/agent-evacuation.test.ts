@@ -2,7 +2,7 @@
 import { expect, it } from 'vitest';
 import { MesoError } from '../../../src/base/error.js';
 import { type ChangeAgentOptions, changeAgentState } from '../../../src/cli/cluster/agent/change-agent.js';
-import type { EvacuatedTask } from '../../../src/services/api/reports.js';
+import type { EvacuatedRun, EvacuatedTask } from '../../../src/services/api/reports.js';
 import type { EvacuationOptions } from '../../../src/views/operations/agents/evacuation.js';
 import { schemaErrors } from '../../harness/schemas.js';
 import { agentOf, FakeCluster } from './support/fake-cluster.js';
@@ -89,6 +89,34 @@ it('prints the plan and changes nothing in a dry run, or if the master would ref
   cluster.validateCall = () => Promise.reject(new MesoError('BAD_INPUT', 'in the maintenance schedule'));
   await expect(run()).rejects.toMatchObject({ code: 'REFUSED' });
   expect(calls()).toBe('. .');
+});
+
+const taskOfRun = (job: string, more: Omit<EvacuatedRun, 'id'>): EvacuatedTask => ({
+  id: job,
+  state: 'job',
+  run: { id: `${job}.20270104T221343Z-nff3hr`, ...more },
+});
+
+it('names each run that it would kill before its time limit, and the deadline that would let them finish', async () => {
+  const { console, run } = setUp([
+    taskOfRun('short', { account: 'ana', limitInMs: 600_000 }),
+    taskOfRun('sweep', { account: 'ben', limitInMs: 900_000, isPreemptible: true }),
+    taskOfRun('sweep', { account: 'ben', limitInMs: 1_200_000, isPreemptible: true }),
+    taskOfRun('run-1', { account: 'ana', label: 'train', limitInMs: 5.5 * 3_600_000 }),
+  ]);
+  await run({ dryRun: true });
+  expect(console.stderr.split('\n').slice(1)).toEqual([
+    'mesoctl: warning: after 10m, the drain kills 2 runs unless they have finished. To wait for their time limits, pass --deadline 6h',
+    'run-1/nff3hr (train) of ana has up to 5h30m left',
+    'sweep/nff3hr of ben has up to 20m left, and would return to the queue',
+    '',
+  ]);
+});
+
+it('names a run without a time limit before it drains', async () => {
+  const { console, run } = setUp([taskOfRun('notebook', {})], []);
+  await run();
+  expect(console.stderr).toContain('pass a later --deadline\nnotebook/nff3hr has no time limit\n');
 });
 
 const WITH_VOLUMES = { id: '/db', state: 'movable', networkMove: 'instance' } as const;

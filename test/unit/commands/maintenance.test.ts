@@ -11,6 +11,7 @@ import {
 import { parseScheduleFlags } from '../../../src/cli/cluster/maintenance/run-maintenance.js';
 import { printMaintenance } from '../../../src/cli/cluster/maintenance/show-maintenance.js';
 import { parseTimeExpression } from '../../../src/cli/shared/args/parse-time.js';
+import type { EvacuationReport } from '../../../src/services/api/reports.js';
 import type * as allocator from '../../../src/wire/gen/allocator.js';
 import type * as maintenance from '../../../src/wire/gen/maintenance.js';
 import type * as mesos from '../../../src/wire/gen/mesos.js';
@@ -77,6 +78,7 @@ function setUp({ windows = [], down = [], statuses = [], ...options }: SetupOpti
         noInput: false,
         dryRun: false,
         json: false,
+        findScheduler: async () => undefined,
         ...more,
       },
       session,
@@ -89,6 +91,35 @@ function setUp({ windows = [], down = [], statuses = [], ...options }: SetupOpti
 }
 
 const SCHEDULE = { kind: 'schedule', startMs: NOW + 3_600_000, durationMs: 7_200_000 } as const;
+
+describe('runs that reach into a scheduled window', () => {
+  const schedulerOf = (evacuation: () => Promise<EvacuationReport>) => async () => ({
+    evacuation,
+    evacuate: async () => undefined,
+  });
+
+  it.each([false, true])('are named with their owners, if dryRun is %s', async (dryRun) => {
+    const { change, console } = setUp();
+    const tasks = [3_000_000, 7_200_000].map((limitInMs, i) => ({
+      state: 'job' as const,
+      run: { id: `job${i}.20270104T221343Z-nff3hr`, account: 'ana', limitInMs },
+    }));
+    await change(['node-1', 'node-2'], {
+      change: SCHEDULE,
+      dryRun,
+      findScheduler: schedulerOf(async () => ({ tasks })),
+    });
+    expect(console.stderr).toMatch(/^mesoctl: warning: 1 run on node-2 .*\njob1\/nff3hr of ana has up to 2h left\n/);
+  });
+
+  it('do not fail the command if the scheduler cannot list them', async () => {
+    const { change, console, sent } = setUp();
+    const findScheduler = schedulerOf(() => Promise.reject(new MesoError('NO_LEADER', 'no scheduler')));
+    expect(await change(['node-2'], { change: SCHEDULE, findScheduler })).toBe(0);
+    expect(sent()).toHaveLength(1);
+    expect(console.stderr).toContain('cannot check which runs reach into the window: no scheduler');
+  });
+});
 
 describe('maintenance show', () => {
   it('lists windows by start time, with machines, agents and framework responses', async () => {
@@ -165,7 +196,10 @@ describe('maintenance schedule', () => {
       client: Object.assign(new FakeCluster({ agents }), { answers: setUp().cluster.answers }),
     };
     const options = { references: ['node-1'], change: SCHEDULE, all: false, yes: false, noInput: false };
-    await changeMaintenance({ ...options, dryRun: false, json: false }, { ...session, console });
+    await changeMaintenance(
+      { ...options, dryRun: false, json: false, findScheduler: async () => undefined },
+      { ...session, console },
+    );
     expect(console.stderr).toContain('node-1 is also DRAINING');
     expect(await change(['node-1'], { change: SCHEDULE })).toBe(0);
   });

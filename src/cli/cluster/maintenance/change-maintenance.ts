@@ -14,6 +14,7 @@ import {
 } from '../../../views/fields/cluster/maintenance.js';
 import { withMachinesInWindow, withoutMachines } from '../../../views/fields/cluster/maintenance-schedule.js';
 import { toJsonTimestamp } from '../../../views/fields/json.js';
+import type { EvacuationOptions } from '../../../views/operations/agents/evacuation.js';
 import { editSchedule } from '../../../views/operations/cluster-settings.js';
 import { sendChange } from '../../../views/operations/send-change.js';
 import type * as master from '../../../wire/gen/master.js';
@@ -22,6 +23,7 @@ import { type ConfirmOptions, confirm } from '../../shared/input/confirm.js';
 import { fetchClusterDisplayName } from '../../shared/sessions/cluster-name.js';
 import type { ClusterSession } from '../../shared/sessions/session.js';
 import { findMachines, readMaintenance } from './maintenance-snapshot.js';
+import { warnAboutRunsInWindow } from './runs-in-window.js';
 import { formatWindowTime } from './show-maintenance.js';
 
 export type MaintenanceChange =
@@ -35,6 +37,7 @@ export interface ChangeMaintenanceOptions extends ConfirmOptions {
   readonly all: boolean;
   readonly dryRun: boolean;
   readonly json: boolean;
+  readonly findScheduler: EvacuationOptions['findScheduler'];
 }
 
 const SHOW_COMMAND = 'mesoctl maintenance show';
@@ -56,6 +59,7 @@ export async function changeMaintenance(options: ChangeMaintenanceOptions, sessi
   await console.print(
     json ? `${JSON.stringify(recordOf(machines, options), null, 2)}\n` : textOf(machines, options, session),
   );
+  if (change.kind === 'schedule') await warnAboutRunsInWindow(machines, change.startMs, options.findScheduler, session);
   if (!dryRun && machines.length > 0) printFollowUp(machines, change, session);
   return 0;
 }

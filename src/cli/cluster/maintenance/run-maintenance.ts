@@ -5,6 +5,7 @@ import { systemClock } from '../../../base/system/clock.js';
 import { parseDurationFlag } from '../../shared/args/client-flags.js';
 import { parseTimeExpression } from '../../shared/args/parse-time.js';
 import { expandStdinReferences } from '../../shared/input/references.js';
+import { findServicesSession } from '../../shared/sessions/services-session.js';
 import { type SessionFlags, withSession } from '../../shared/sessions/session.js';
 import { changeMaintenance, type MaintenanceChange } from './change-maintenance.js';
 
@@ -71,5 +72,8 @@ async function run(
   const { confirm, yes = false, json } = flags;
   const common = { noInput: flags['no-input'] ?? false, dryRun: flags['dry-run'] };
   const options = { references, change, all, confirm, yes, json, ...common };
-  return withSession(flags, (session) => changeMaintenance(options, session));
+  return withSession(flags, (session) => {
+    const findScheduler = async () => (await findServicesSession(flags, session))?.services;
+    return changeMaintenance({ ...options, findScheduler }, session);
+  });
 }

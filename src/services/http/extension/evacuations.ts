@@ -1,8 +1,9 @@
 /** The routes with which `agent drain` moves the instances of apps off an agent and follows their progress. */
 
+import { labelOfJob } from '../../../wire/job-label.js';
 import { describeIngressBlocker } from '../../api/messages/ingress-loss.js';
 import { explainMove, explainNetworkWait } from '../../api/messages/network-volume-messages.js';
-import type { EvacuatedTask, EvacuationReport } from '../../api/reports.js';
+import type { EvacuatedRun, EvacuatedTask, EvacuationReport } from '../../api/reports.js';
 import type { Permissions } from '../../auth/permissions.js';
 import { drainSecondsOf } from '../../core/decisions/draining.js';
 import { appsOnAgent, findShortfall, findStayReason } from '../../core/decisions/evacuation-plan.js';
@@ -14,13 +15,14 @@ import { findNode } from '../../core/state/network-groups.js';
 import { unitsOf } from '../../jobs/run.js';
 import type { App } from '../../records/apps.js';
 import type { Instance } from '../../records/instances.js';
-import { isRunFinished } from '../../records/jobs.js';
+import { isRunFinished, type Run } from '../../records/jobs.js';
 import type { NetworkVolume } from '../../records/network-volumes.js';
 import type { ReservationStatus } from '../../records/reservations.js';
 import type { ApiRequest } from '../api-request.js';
 import { change } from '../change.js';
 import { forEachInTimeSlices } from '../in-slices.js';
 import { ErrorReply, isErrorReply, jsonReply, type Reply } from '../reply.js';
+import { limitLeftMsOf } from './run-activity.js';
 
 export async function showEvacuation({ permissions, services }: ApiRequest, agentId: string): Promise<Reply> {
   const denial = permissions.whyNotDrainAgents();
@@ -103,8 +105,24 @@ function killTimeOf({ spec }: App, { awaitedIngresses, phaseSince }: Instance, n
 }
 
 function* jobTasksOn(jobs: JobsView, permissions: Permissions, agentId: string): Iterable<EvacuatedTask> {
-  for (const id of jobs.jobs.keys())
-    for (const run of jobs.runsOf(id).flatMap((one) => unitsOf(one, jobs)))
-      if (run.place?.agentId === agentId && run.state !== 'waiting' && !isRunFinished(run))
-        yield { id: permissions.maySee(run.spec.run) ? id : undefined, state: 'job' };
+  const now = Date.now();
+  for (const [id, { spec }] of jobs.jobs)
+    for (const run of jobs.runsOf(id))
+      for (const unit of unitsOf(run, jobs)) {
+        if (unit.place?.agentId !== agentId || unit.state === 'waiting' || isRunFinished(unit)) continue;
+        const isVisible = permissions.maySee(unit.spec.run);
+        yield isVisible ? { id, state: 'job', run: describeRun(run, unit, labelOfJob(spec), now) } : { state: 'job' };
+      }
+}
+
+/** `unit` is the run itself, or its member on the agent. */
+function describeRun(run: Run, unit: Run, label: string | undefined, now: number): EvacuatedRun {
+  const limitInMs = (unit.ending ?? run.ending) === undefined ? limitLeftMsOf(unit, now) : 0;
+  return {
+    id: run.id,
+    label,
+    account: run.account,
+    limitInMs: Number.isFinite(limitInMs) ? limitInMs : undefined,
+    isPreemptible: run.spec.run.preemptible || undefined,
+  };
 }

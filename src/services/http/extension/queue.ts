@@ -76,7 +76,7 @@ export class VisibleQueue {
   /** The caller must be allowed to see `run`. */
   activityOf(run: Run): RunActivity | undefined {
     const { jobs, view } = this.request.services;
-    return describeActivity(run, jobs, view.usage.get(run.jobId));
+    return describeActivity(run, jobs, view, Date.now());
   }
 
   /** The caller must be allowed to see `run`. */

@@ -13,6 +13,7 @@ import type { ServicesClient } from '../../../services/api/services-client.js';
 import { csiPluginsAmong } from '../../../wire/agent-features.js';
 import type { Agent } from '../../../wire/gen/mesoctl-api.js';
 import { sendChange } from '../send-change.js';
+import { describeEarlyKill, describeRuns, findRunsOutlasting } from './affected-runs.js';
 import { type AgentSession, fetchAgent, type Notice, type NoticeListener, note, warning } from './agent-session.js';
 import {
   describeObstacles,
@@ -86,6 +87,9 @@ export async function planEvacuation(
       if (scheduler === undefined || tasks.length === 0) return undefined;
       for (const line of describePlan(tasks, options.deadlineMs)) onNotice(note(line));
       for (const line of describeShortfalls(tasks)) onNotice(warning(line));
+      const runs = findRunsOutlasting(tasks, options.deadlineMs);
+      if (runs.length > 0) onNotice(warning(describeEarlyKill(runs, options.deadlineMs)));
+      for (const line of describeRuns(runs)) onNotice(note(line));
       return new Evacuation(agent, tasks, scheduler, options, session);
     });
   } catch (error) {

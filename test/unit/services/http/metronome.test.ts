@@ -46,7 +46,7 @@ describe.each([
     world.advance(1_000);
     world.begin();
     expect((await ask('GET', `${JOB}/runs`)).json).toMatchObject([{ tasks: tasks('TASK_RUNNING') }]);
-    expect(await drained()).toEqual([{ id: 'report', state: 'job' }]);
+    expect(await drained()).toEqual([{ id: 'report', state: 'job', run: { id } }]);
     world.finish('TASK_FINISHED');
     expect((await ask('GET', `${JOB}/runs/${id}`)).json.tasks).toMatchObject(tasks('TASK_FINISHED'));
     expect((await ask('GET', `${JOB}?embed=history`)).json.history.successfulFinishedRuns[0].tasks).toEqual(ids);
