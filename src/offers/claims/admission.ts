@@ -57,6 +57,12 @@ export function findAdmissionBlocker(
   return spare < ledger.dominantShare(demandOf(ledger, ahead)) ? 'OTHER_CLAIMS' : undefined;
 }
 
+/** Whether the claim's role is within its fair share, so that only other frameworks of that role can outrank the claim. */
+export function isRoleWithinShare(ledger: Ledger, { client: { role } }: Claim): boolean {
+  const fairShare = lowestShareAllowance(ledger, role) * new FairShares().ofRole(role);
+  return usedShare(ledger, role) <= fairShare + EPSILON;
+}
+
 /**
  * Whether a claim above the fair share is served as its tenant's one extra task. An update needs that, and so does a
  * gang in a role whose share only services or other frameworks use.

@@ -21,6 +21,7 @@ import {
   findAdmissionBlocker,
   fitsQuota,
   headroomOfOthers,
+  isRoleWithinShare,
   listLimitedResources,
   mayExceedShare,
   quotaDemand,
@@ -129,6 +130,8 @@ export class ClaimTable implements AllocatorClaims {
     const status = claim?.status();
     if (claim !== undefined && status?.blocker === 'QUOTA_LIMIT')
       return { ...status, limitedResources: listLimitedResources(this.ledger, claim) };
+    if (claim !== undefined && status?.blocker === 'FAIR_SHARE' && status.state === 'blocked')
+      return { ...status, isRoleWithinShare: isRoleWithinShare(this.ledger, claim) };
     if (claim === undefined || status?.state !== 'holding') return status;
     return { ...status, quotaBlocker: this.#holding.findQuotaBlocker(claim) };
   }

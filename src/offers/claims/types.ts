@@ -97,6 +97,8 @@ export interface ClaimStatus extends ClaimKey {
   readonly quotaBlocker?: 'QUOTA_LIMIT' | 'HEADROOM' | undefined;
   /** With the blocker `QUOTA_LIMIT`, the names of the resources whose limits the claim would exceed. */
   readonly limitedResources?: readonly string[] | undefined;
+  /** With the blocker `FAIR_SHARE`, whether only the framework is above its fair share, and not its role. */
+  readonly isRoleWithinShare?: boolean | undefined;
   /** Whether a `holding` claim holds nothing, because it has timed out waiting for tasks with no known end. */
   readonly isPaused: boolean;
   /** The requested count minus the pieces that were just launched. */

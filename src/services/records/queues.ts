@@ -153,7 +153,7 @@ export type WaitReason =
 
 export interface ClaimProgress {
   /**
-   * `holding`: agents are chosen. `over-share`: the role is above its fair share. `no-agents`: the leader cannot serve
+   * `holding`: agents are chosen. `over-share`: the role or the scheduler is above its fair share. `no-agents`: the leader cannot serve
    * the claim for another reason. `pending`: the leader has not decided yet.
    */
   readonly state: 'pending' | 'holding' | 'over-share' | 'no-agents';
@@ -163,6 +163,8 @@ export interface ClaimProgress {
   readonly message?: string | undefined;
   /** True while another role's tasks are being preempted to return this role's guarantee. */
   readonly isReclaiming?: boolean | undefined;
+  /** True if the scheduler is above its fair share only among the frameworks of the role. */
+  readonly isRoleWithinShare?: boolean | undefined;
   /** Number of chosen agents on which the resources are free and held. */
   readonly held: number;
   /**

@@ -69,6 +69,7 @@ export interface Call {
   update?: master.Call | undefined;
   /** Makes UPDATE, SET_RUN_LIMITS, SET_TEAM or SET_SSO conditional. Masters before API version 15 ignore it. */
   expected?: Expected | undefined;
+  list_claims?: mesoctl_claims.ListClaims | undefined;
   get_history?: mesoctl_history.GetHistory | undefined;
   record_changes?: mesoctl_history.RecordChanges | undefined;
   add_receiver?: mesoctl_history.Receiver | undefined;
@@ -125,6 +126,7 @@ export const Call: MessageType<Call> = messageType('mesoctl.api.v1.Call', () => 
   { no: 40, name: "set_sso", label: 'optional', kind: 'message', message: mesoctl_sso.SetSso },
   { no: 41, name: "update", label: 'optional', kind: 'message', message: master.Call },
   { no: 42, name: "expected", label: 'optional', kind: 'message', message: Expected },
+  { no: 60, name: "list_claims", label: 'optional', kind: 'message', message: mesoctl_claims.ListClaims },
   { no: 70, name: "get_history", label: 'optional', kind: 'message', message: mesoctl_history.GetHistory },
   { no: 71, name: "record_changes", label: 'optional', kind: 'message', message: mesoctl_history.RecordChanges },
   { no: 72, name: "add_receiver", label: 'optional', kind: 'message', message: mesoctl_history.Receiver },
@@ -417,6 +419,8 @@ export interface Response {
   sso?: mesoctl_sso.SsoStatus | undefined;
   /** LIST_CLAIMS: those that the caller may view */
   kept?: mesoctl_claims.KeptResources[] | undefined;
+  /** LIST_CLAIMS, on request */
+  launched_tasks?: mesoctl_claims.LaunchedTasks | undefined;
   history?: mesoctl_history.History | undefined;
   /** LIST_RECEIVERS; the other calls return what they changed */
   notifications?: mesoctl_history.NotificationSettings | undefined;
@@ -458,6 +462,7 @@ export const Response: MessageType<Response> = messageType('mesoctl.api.v1.Respo
   { no: 28, name: "run_limits", label: 'repeated', kind: 'message', message: mesoctl_claims.RunLimits },
   { no: 29, name: "sso", label: 'optional', kind: 'message', message: mesoctl_sso.SsoStatus },
   { no: 60, name: "kept", label: 'repeated', kind: 'message', message: mesoctl_claims.KeptResources },
+  { no: 61, name: "launched_tasks", label: 'optional', kind: 'message', message: mesoctl_claims.LaunchedTasks },
   { no: 70, name: "history", label: 'optional', kind: 'message', message: mesoctl_history.History },
   { no: 71, name: "notifications", label: 'optional', kind: 'message', message: mesoctl_history.NotificationSettings },
   { no: 80, name: "usage", label: 'optional', kind: 'message', message: mesoctl_usage.Usage },

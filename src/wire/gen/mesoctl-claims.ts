@@ -107,6 +107,8 @@ export interface ClaimStatus {
   limited_resources?: string[] | undefined;
   /** borrowers of another role are being preempted on its agents */
   reclaiming?: boolean | undefined;
+  /** with ABOVE_FAIR_SHARE: only the framework is above its fair share */
+  role_within_share?: boolean | undefined;
 }
 export const ClaimStatus: MessageType<ClaimStatus> = messageType('mesoctl.claims.v1.ClaimStatus', () => [
   { no: 1, name: "claim", label: 'required', kind: 'message', message: Claim },
@@ -120,6 +122,7 @@ export const ClaimStatus: MessageType<ClaimStatus> = messageType('mesoctl.claims
   { no: 9, name: "max_claims", label: 'optional', kind: 'scalar', scalar: 'uint32', default: 1 },
   { no: 10, name: "limited_resources", label: 'repeated', kind: 'scalar', scalar: 'string' },
   { no: 11, name: "reclaiming", label: 'optional', kind: 'scalar', scalar: 'bool' },
+  { no: 12, name: "role_within_share", label: 'optional', kind: 'scalar', scalar: 'bool' },
 ]);
 
 export type ClaimStatus_State = 'UNKNOWN' | 'WAITING' | 'HOLDING' | 'READY';
@@ -188,6 +191,42 @@ export const AwaitedTask: MessageType<AwaitedTask> = messageType('mesoctl.claims
   { no: 4, name: "preempted", label: 'optional', kind: 'scalar', scalar: 'bool' },
 ]);
 
+export interface ListClaims {
+  /** adds Response.launched_tasks; masters before 0.5.0 ignore it */
+  launched_tasks?: boolean | undefined;
+}
+export const ListClaims: MessageType<ListClaims> = messageType('mesoctl.claims.v1.ListClaims', () => [
+  { no: 1, name: "launched_tasks", label: 'optional', kind: 'scalar', scalar: 'bool' },
+]);
+
+/** The active tasks of `mesoctl task launch` that the caller may view, oldest first. They use resources without a run. */
+export interface LaunchedTasks {
+  tasks?: LaunchedTask[] | undefined;
+}
+export const LaunchedTasks: MessageType<LaunchedTasks> = messageType('mesoctl.claims.v1.LaunchedTasks', () => [
+  { no: 1, name: "tasks", label: 'repeated', kind: 'message', message: LaunchedTask },
+]);
+
+export interface LaunchedTask {
+  framework_id: mesos.FrameworkID;
+  task_id: mesos.TaskID;
+  role: string;
+  /** the principal of its framework */
+  account?: string | undefined;
+  hostname?: string | undefined;
+  resources?: { [key: string]: mesos.Value_Scalar } | undefined;
+  launched_at?: number | undefined;
+}
+export const LaunchedTask: MessageType<LaunchedTask> = messageType('mesoctl.claims.v1.LaunchedTask', () => [
+  { no: 1, name: "framework_id", label: 'required', kind: 'message', message: mesos.FrameworkID },
+  { no: 2, name: "task_id", label: 'required', kind: 'message', message: mesos.TaskID },
+  { no: 3, name: "role", label: 'required', kind: 'scalar', scalar: 'string' },
+  { no: 4, name: "account", label: 'optional', kind: 'scalar', scalar: 'string' },
+  { no: 5, name: "hostname", label: 'optional', kind: 'scalar', scalar: 'string' },
+  { no: 6, name: "resources", label: 'map', key: 'string', kind: 'message', message: mesos.Value_Scalar },
+  { no: 7, name: "launched_at", label: 'optional', kind: 'scalar', scalar: 'double' },
+]);
+
 /** Marks all tasks of a role and its descendants as preemptible, or removes that mark. */
 export interface SetPreemptible {
   role: string;
@@ -212,6 +251,11 @@ export interface RunLimits {
   max_timeout?: number | undefined;
   /** what one account may run at a time: cpus, mem, disk, gpus */
   account_limit?: { [key: string]: mesos.Value_Scalar } | undefined;
+  /**
+   * If true, the master refuses the frameworks of accounts that are bound to roles or users, whose tasks would bypass
+   * the queue. False exempts `account`. Masters before 0.5.0 ignore it.
+   */
+  runs_only?: boolean | undefined;
 }
 export const RunLimits: MessageType<RunLimits> = messageType('mesoctl.claims.v1.RunLimits', () => [
   { no: 1, name: "role", label: 'required', kind: 'scalar', scalar: 'string' },
@@ -220,6 +264,7 @@ export const RunLimits: MessageType<RunLimits> = messageType('mesoctl.claims.v1.
   { no: 4, name: "default_timeout", label: 'optional', kind: 'scalar', scalar: 'uint32' },
   { no: 5, name: "max_timeout", label: 'optional', kind: 'scalar', scalar: 'uint32' },
   { no: 6, name: "account_limit", label: 'map', key: 'string', kind: 'message', message: mesos.Value_Scalar },
+  { no: 7, name: "runs_only", label: 'optional', kind: 'scalar', scalar: 'bool' },
 ]);
 
 /** Replaces the run limits of one role and account. Any limit that is left unset is removed. */

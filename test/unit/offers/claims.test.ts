@@ -100,6 +100,19 @@ describe('choosing agents for a claim', () => {
     expect(cluster.outcome()).toBe('FAIR_SHARE');
   });
 
+  it.each([
+    ['another framework of its role', BIG.role, true],
+    ['another role', 'other', false],
+  ])('reports whether its role is within its fair share if it gives way to %s', (_, role, isRoleWithinShare) => {
+    const cluster = new Cluster([0]);
+    for (const id of ['small', 'rival']) cluster.allocator.suppressRoles(id, []);
+    cluster.allocator.addFramework(framework('launch', [role]), NO_USE);
+    cluster.start(BIG, 'a0', 'cpus:4');
+    cluster.claim(BIG, 'cpus:1', { together: false });
+    expect(cluster.outcome()).toBe('FAIR_SHARE');
+    expect(cluster.allocator.claims.status(BIG)).toMatchObject({ isRoleWithinShare });
+  });
+
   it('takes only half of a cluster that one other role has filled', () => {
     const cluster = new Cluster([4, 4, 4, 4]);
     cluster.allocator.suppressRoles('rival', []);

@@ -153,7 +153,10 @@ function describeShortage(reason: WaitReason & { type: 'too-large' }, needs: Tas
   return `no agent has ${lacking.length === 0 ? 'all of that' : `more than ${formatTaskSize(largest, lacking)}`}`;
 }
 
-function describeClaim({ awaited, cause, held, message, state }: ClaimProgress, since: number): string {
+function describeClaim(progress: ClaimProgress, since: number): string {
+  const { awaited, cause, held, isRoleWithinShare, message, state } = progress;
+  if (isRoleWithinShare)
+    return 'task launch or another framework of its role uses less and goes first, so no agent is held for it';
   const hasObstacle = state === 'holding' && cause !== undefined;
   if ((state === 'no-agents' || hasObstacle) && message) return message;
   if (state === 'pending' && cause === undefined && message) return `the request to hold agents failed: ${message}`;

@@ -277,6 +277,7 @@ export function waitReasonOf(status: claims.ClaimStatus): WaitReason {
     awaited,
     expectedAt,
     isReclaiming: status.reclaiming,
+    isRoleWithinShare: status.role_within_share,
   };
 }
 

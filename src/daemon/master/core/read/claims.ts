@@ -40,7 +40,9 @@ export function* describeClaim(
   const common = { claim, framework_name, since: sinceUnixMs / 1000, max_claims: CLAIM_LIMITS.claimsPerRole };
   if (status.state === 'pending' || status.state === 'blocked') {
     const [reason, message] = REASONS[status.blocker ?? 'PENDING'];
-    return { ...common, state: 'WAITING', reason, message, limited_resources: status.limitedResources?.slice() };
+    const limited_resources = status.limitedResources?.slice();
+    const role_within_share = status.isRoleWithinShare || undefined;
+    return { ...common, state: 'WAITING', reason, message, limited_resources, role_within_share };
   }
   const agents: wire.ChosenAgent[] = [];
   for (const chosen of status.agents) {
