@@ -46,6 +46,17 @@ export function soleTeamName([name, ...others]: readonly string[] = []): string 
   return others.length === 1 && others[0] === `${name}/%` ? name : undefined;
 }
 
+/**
+ * Returns the first of an account's several roles, for work that names no role and would otherwise be refused.
+ * Undefined if the account may use a built-in default, or has several role trees, as a member of several teams does:
+ * their order is not the administrator's choice.
+ */
+export function fallbackRoleOf(roles: readonly string[] = []): string | undefined {
+  const names = roles.filter((role) => !role.endsWith('/%'));
+  const hasBuiltInDefault = names.includes('*') || names.includes('marathon');
+  return hasBuiltInDefault || roles.length - names.length > 1 ? undefined : names[0];
+}
+
 /** Whether `host` is `domain` or one of its subdomains. */
 export function isInDomain(host: string, domain: string): boolean {
   return host === domain || host.endsWith(`.${domain}`);

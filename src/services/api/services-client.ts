@@ -10,7 +10,7 @@ import type { GroupSettings } from '../formats/marathon/read-group.js';
 import type { DeletedName } from '../records/deletions.js';
 import type { Run, RunMember } from '../records/jobs.js';
 import type { RoutesReport } from '../records/routes.js';
-import type { AccountDefaults } from '../spec/account-defaults.js';
+import type { CallerDefaults } from '../spec/account-defaults.js';
 import { absoluteId } from '../spec/app-id.js';
 import {
   SchedulerConnection,
@@ -149,8 +149,8 @@ export class ServicesClient {
    * Fetches the account's defaults. Returns an empty object if the scheduler predates this route and thus has no
    * defaults.
    */
-  async accountDefaults(signal: AbortSignal): Promise<AccountDefaults> {
-    return ((await this.#requestOptional('/mesoctl/v1/defaults', signal)) as AccountDefaults | undefined) ?? {};
+  async accountDefaults(signal: AbortSignal): Promise<CallerDefaults> {
+    return ((await this.#requestOptional('/mesoctl/v1/defaults', signal)) as CallerDefaults | undefined) ?? {};
   }
 
   /**

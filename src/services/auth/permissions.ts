@@ -13,7 +13,7 @@ import { whyNameIsReserved } from '../../security/rules/names.js';
 import { isRootUser, mayActAsRoot } from '../../security/rules/root-user.js';
 import { isBoundTo } from '../../security/rules/shares.js';
 import { type ContainerNeed, findRoleViolation } from '../../security/rules/team-policy.js';
-import { NO_TEAMS, soleTeamName, type Teams, teamOf } from '../../security/rules/teams.js';
+import { fallbackRoleOf, NO_TEAMS, soleTeamName, type Teams, teamOf } from '../../security/rules/teams.js';
 import { workloadOf } from '../core/read/project-definitions.js';
 import type { Release } from '../records/projects.js';
 import type { Reservation } from '../records/reservations.js';
@@ -85,6 +85,7 @@ export class Permissions {
     );
     return {
       role: role?.endsWith('/%') ? undefined : (role ?? this.teams.get(soleTeamName(this.caller.roles) ?? '')?.name),
+      fallbackRole: fallbackRoleOf(this.caller.roles),
       user: user === this.#defaultUser ? undefined : user,
       chooseHostUser: (workload) => this.#chooseHostUser(workload),
       ofTeam: (inRole) => this.#teamDefaults(inRole),

@@ -115,7 +115,8 @@ export function planProject(request: ProjectRequest, state: ProjectState, resolv
   const { document: written, errors } = readProjectDocument(request.document);
   if (written === undefined) throw invalidFieldsError(prefixWarningPaths(at, errors));
   const { current, defaults, enforcesRole } = state;
-  const role = written.role ?? current?.role ?? (enforcesRole(`/${written.name}`) ? written.name : defaults?.role);
+  const ofAccount = defaults?.role ?? defaults?.fallbackRole;
+  const role = written.role ?? current?.role ?? (enforcesRole(`/${written.name}`) ? written.name : ofAccount);
   const { changes, document, errors: ofVolumes } = planVolumes({ ...written, role }, state);
   const existing = new Map(Object.values(current?.services ?? {}).map((one) => [one.spec.id, one]));
   const planner = new Planner({ ...asIfStarted(state, existing), isService: true });

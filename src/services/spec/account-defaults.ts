@@ -8,6 +8,8 @@ export interface AccountDefaults {
 }
 
 export interface CallerDefaults extends AccountDefaults {
+  /** The role of a new workload if the account has several roles. Every other default takes precedence. */
+  readonly fallbackRole?: string | undefined;
   /** Picks the host user of an image. It needs the authorization rules, so only the scheduler has it. */
   readonly chooseHostUser?: ((workload: Pick<Owned, 'role' | 'user'>) => string) | undefined;
   /** Returns the defaults of the role's team, if it has one. Only the scheduler knows the teams. */
@@ -34,11 +36,17 @@ interface Owned {
 
 /**
  * Returns the caller's defaults, falling back to those of the account that deployed the object. This lets an
- * administrator redeploy a team's file.
+ * administrator redeploy a team's file. An account with several roles leaves an existing object in its role.
  */
-export function effectiveDefaults(ofCaller: CallerDefaults | undefined, existing: Owned | undefined): CallerDefaults {
+export function effectiveDefaults(
+  ofCaller: CallerDefaults | undefined,
+  existing: Owned | undefined,
+  givenRole: string | undefined,
+): CallerDefaults {
   const stored = existing?.accountDefaults;
-  return { ...ofCaller, role: ofCaller?.role ?? stored?.role, user: ofCaller?.user ?? stored?.user };
+  const fallback =
+    givenRole === undefined ? ofCaller?.fallbackRole && (existing?.role ?? ofCaller.fallbackRole) : undefined;
+  return { ...ofCaller, role: ofCaller?.role ?? stored?.role ?? fallback, user: ofCaller?.user ?? stored?.user };
 }
 
 /** Returns the field that records which defaults an object uses. It changes only with the role or the user, so it never causes an extra restart. */

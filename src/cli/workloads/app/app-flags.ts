@@ -69,7 +69,7 @@ export const appFlags = {
   }),
   role: Flags.string({
     summary:
-      'role to allocate resources from (the only role of your account, or else *; marathon with a persistent volume)',
+      'role to allocate resources from (the first role of your account, or else *; marathon with a persistent volume)',
     helpValue: 'ROLE',
     default: '*',
   }),

@@ -27,7 +27,7 @@ export const jobFlags = {
   ...userFlag,
   ...taskSecretFlags(),
   role: Flags.string({
-    summary: 'role to allocate resources from (*, or the only role of your account)',
+    summary: 'role to allocate resources from (*, or the first role of your account)',
     helpValue: 'ROLE',
     default: '*',
   }),

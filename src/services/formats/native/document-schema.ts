@@ -53,7 +53,7 @@ const identityKeys = {
   ),
   role: key(
     nonEmptyText,
-    "Assigns the tasks to a role. The tasks use that role's resources and count against its quota. If your account is restricted to exactly one role, that role is the default. Otherwise, projects and apps with a persistent volume default to the role `marathon`, and all other workloads default to `*`.",
+    "Assigns the tasks to a role. The tasks use that role's resources and count against its quota. If your account is restricted to one role, that role is the default. So is the first of several roles, unless they include `*` or `marathon`. Otherwise, projects and apps with a persistent volume default to the role `marathon`, and all other workloads default to `*`.",
   ),
 };
 

@@ -93,7 +93,7 @@ function expectedRoleOf(
 ): string {
   const stored = existing && 'run' in existing ? existing.run : existing;
   const enforced = enforceRole === true ? segmentsOf(absoluteId(name))[0] : undefined;
-  return role ?? enforced ?? defaults?.role ?? stored?.role ?? DEFAULT_ROLE;
+  return role ?? enforced ?? defaults?.role ?? stored?.role ?? defaults?.fallbackRole ?? DEFAULT_ROLE;
 }
 
 function readService(document: AppDocument | PodDocument, builder: DraftBuilder, given: ReadDocumentOptions) {

@@ -94,7 +94,16 @@ export const EXTENSION_ROUTES: RouteTable<RouteHandler> = [
   [/^deletions$/, { get: listDeletions }],
   [/^search$/, { get: searchNames }],
   [/^needs$/, { get: listNeeds }],
-  [/^defaults$/, { get: ({ permissions: { defaults } }) => jsonReply({ role: defaults.role, user: defaults.user }) }],
+  [
+    /^defaults$/,
+    {
+      get: ({
+        permissions: {
+          defaults: { fallbackRole, role, user },
+        },
+      }) => jsonReply({ role, user, fallbackRole }),
+    },
+  ],
   [/^features$/, { get: () => jsonReply({ features: supportedDefinitionFeatures() }) }],
   [/^features\/used$/, { get: listUsedFeatures }],
   [/^queue$/, { get: listQueue }],

@@ -164,7 +164,7 @@ function selectClasses(draft: AppDraft, app: AppSpec, existing: AppSpec | undefi
  * enforces one, because definitions from another Marathon may use whatever role its flags set.
  */
 function resolveRoles(id: string, draft: AppDraft, { defaults, enforceRole, existing }: CompletionOptions) {
-  const ofAccount = effectiveDefaults(defaults, existing);
+  const ofAccount = effectiveDefaults(defaults, existing, draft.role);
   const [top, ...below] = segmentsOf(id);
   const enforced = enforceRole && below.length > 0 ? top : undefined;
   // Volumes need a reservable role that never changes. Definitions from before Marathon 1.9 have no `role`, and specify

@@ -65,7 +65,7 @@ export function completeJob(job: JobDraft, options: JobOptions): JobSpec | SpecE
 
 function completeRun(run: RunDraft, { defaults: ofCaller, existing }: JobOptions): RunSpec {
   const { cmd, containerType: type = 'MESOS', cpus, disk, env = {}, fetch, gpus, mem, secrets = {} } = run;
-  const defaults = effectiveDefaults(ofCaller, existing);
+  const defaults = effectiveDefaults(ofCaller, existing, run.role);
   const sharedVolumes = run.sharedVolumes?.length ? run.sharedVolumes : undefined;
   const role = run.role ?? (sharedVolumes && existing?.role) ?? defaults.role ?? DEFAULT_ROLE;
   const inRole = defaultsInRole(defaults, role);

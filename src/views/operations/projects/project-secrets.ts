@@ -64,7 +64,7 @@ export async function fetchDefaultRole(group: string, session: ProjectSession): 
     Promise.all([services.accountDefaults(signal), services.groups(signal)]),
   );
   const enforcesRole = groups.some(({ enforceRole, id }) => enforceRole && id === `/${group}`);
-  return enforcesRole ? group : defaults.role;
+  return enforcesRole ? group : (defaults.role ?? defaults.fallbackRole);
 }
 
 export function pendingSecretsOf({ changes }: SecretPlan) {
