@@ -1,4 +1,4 @@
-/** Registry record ids and stateless validation for `RunLimits` (mesoctl/claims.proto). */
+/** Registry record ids, stateless validation and the shared rules for `RunLimits` (mesoctl/claims.proto). */
 import { type Rejection, reject } from '../base/rejection.js';
 import { PRIORITY } from './claims.js';
 import type { RunLimits } from './gen/mesoctl-claims.js';
@@ -14,8 +14,31 @@ export function runLimitsId({ account, role }: RunLimits): string {
   return account === undefined ? role : `${role} ${account}`;
 }
 
-export function hasRunLimits({ account_limit = {}, default_timeout, max_priority, max_timeout }: RunLimits): boolean {
-  return (max_priority ?? default_timeout ?? max_timeout ?? Object.keys(account_limit)[0]) !== undefined;
+export function hasRunLimits(limits: RunLimits): boolean {
+  const { account_limit = {}, default_timeout, max_priority, max_timeout, runs_only } = limits;
+  return (max_priority ?? default_timeout ?? max_timeout ?? runs_only ?? Object.keys(account_limit)[0]) !== undefined;
+}
+
+/**
+ * Returns the `account` under which the limits of a deleted account are retained for its work. No account can have
+ * such a name, so the next holder of `name` does not get them.
+ */
+export function formatDeletedAccount(name: string, deletedAtMs: number): string {
+  return `${name} (deleted ${new Date(deletedAtMs).toISOString()})`;
+}
+
+/** Reverses `formatDeletedAccount`. Returns undefined for the name of an ordinary account. */
+export function parseDeletedAccount(account = ''): { readonly name: string; readonly deletedAtMs: number } | undefined {
+  const [, name, time = ''] = /^(.+) \(deleted ([\d-]+T[\d:.]+Z)\)$/.exec(account) ?? [];
+  const deletedAtMs = Date.parse(time);
+  return name === undefined || Number.isNaN(deletedAtMs) ? undefined : { name, deletedAtMs };
+}
+
+/** Returns `role`, or the ancestor of it, whose `runs_only` applies to this bound account. */
+export function findRunsOnlyRole(all: readonly RunLimits[], role: string, account: string): string | undefined {
+  const relevant = all.filter((one) => one.runs_only !== undefined && `${role}/`.startsWith(`${one.role}/`));
+  const isExempt = (at: string) => relevant.some((one) => one.role === at && one.account === account && !one.runs_only);
+  return relevant.find((one) => one.runs_only && (one.account ?? account) === account && !isExempt(one.role))?.role;
 }
 
 export function validateRunLimits(limits: RunLimits): Rejection | undefined {

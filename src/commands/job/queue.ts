@@ -9,7 +9,7 @@ export default class JobQueue extends BaseCommand {
   static override description = [
     'Each role has its own order: by priority, then by the recent usage of the account, then by age. A run has no',
     'position while it waits for something other than resources, such as another run. With --all, GPU USED is the',
-    'utilization over ten minutes, or "-" if it is unknown.',
+    'utilization over ten minutes, or "-" if it is unknown. A terminal then also shows the tasks of task launch.',
   ].join('\n');
   static override examples = ['mesoctl job queue', 'mesoctl job queue --all --role ml'];
   static override helpExtras = {
@@ -22,7 +22,9 @@ export default class JobQueue extends BaseCommand {
   static override flags = {
     ...showFlags,
     all: Flags.boolean({ summary: 'also list running work, with its hosts, time left and use of GPUs' }),
+    launched: Flags.boolean({ summary: 'list the tasks of task launch instead of runs', exclusive: ['all'] }),
     mine: Flags.boolean({ summary: 'list only the runs of your account' }),
+    account: Flags.string({ summary: 'list only the runs of this account', helpValue: 'NAME', exclusive: ['mine'] }),
     role: Flags.string({ summary: 'list only the runs of this role', helpValue: 'ROLE' }),
     columns: listFlags.columns,
     'no-header': listFlags['no-header'],
@@ -30,7 +32,7 @@ export default class JobQueue extends BaseCommand {
 
   async run(): Promise<void> {
     const { flags } = await this.parse(JobQueue);
-    const { listQueue } = await import('../../cli/workloads/job/job-queue.js');
-    await listQueue(flags.role, flags);
+    const { listLaunchedTasks, listQueue } = await import('../../cli/workloads/job/job-queue.js');
+    await (flags.launched ? listLaunchedTasks : listQueue)(flags.role, flags);
   }
 }

@@ -5,13 +5,14 @@ import { rolloutFlags, servicesFlags } from '../../cli/shared/args/services-flag
 
 export default class JobStop extends BaseCommand {
   static override summary = 'Stop one or all active runs of a job; stopping several requires confirmation.';
-  static override description = 'Stopped runs are not retried. The job and its schedule are unchanged.';
+  static override description = 'Stopped runs are not retried. Without --all, jobs and their schedules are unchanged.';
   static override examples = [
     'mesoctl job stop report',
     'mesoctl job stop report/RUN',
     'mesoctl job stop import --yes',
     'mesoctl job stop sweep --index 3,10-20',
     'mesoctl job stop --mine',
+    'mesoctl job stop --account ann --all',
     'mesoctl job stop train --requeue',
   ];
   static override helpExtras = {
@@ -24,6 +25,11 @@ export default class JobStop extends BaseCommand {
   static override args = { job: Args.string({ description: 'JOB, or JOB/RUN' }) };
   static override flags = {
     mine: Flags.boolean({ summary: 'stop only the runs of your account; without JOB, all of them' }),
+    account: Flags.string({ summary: 'as --mine, for this account', helpValue: 'NAME', exclusive: ['mine'] }),
+    all: Flags.boolean({
+      summary: "without JOB: also suspend the account's schedules, and kill its tasks of task launch",
+      exclusive: ['requeue'],
+    }),
     index: Flags.string({ summary: 'stop only these indexes of an array: 3, 5,10-20', helpValue: 'INDEXES' }),
     requeue: Flags.boolean({
       summary: 'return the runs of JOB to the queue instead of ending them',

@@ -36,8 +36,12 @@ export default class QuotaSet extends BaseCommand {
     'default-kill-after': Flags.string({ summary: 'time limit of runs that set none', ...timeLimit }),
     'max-kill-after': Flags.string({ summary: 'longest time limit of runs', ...timeLimit }),
     'account-limit': Flags.string({ summary: "maximum resources of each account's runs", ...amounts }),
+    'runs-only': Flags.boolean({
+      summary: "queue a bound account's task launch as a run, and refuse its own frameworks",
+      allowNo: true,
+    }),
     account: Flags.string({
-      summary: 'set the four run limits for this account only',
+      summary: 'set the run limits for this account only',
       helpValue: 'NAME',
       exclusive: ['guarantee', 'limit', 'preemptible'],
     }),

@@ -40,7 +40,11 @@ export default class TaskLaunch extends BaseCommand {
       summary: 'task, task list or task group in mesos-execute format; JSON or YAML, - for stdin',
       helpValue: 'FILE',
     }),
-    role: Flags.string({ summary: 'role to allocate from (*, or your only role)', helpValue: 'ROLE', default: '*' }),
+    role: Flags.string({
+      summary: "role to allocate from (*, or your account's default)",
+      helpValue: 'ROLE',
+      default: '*',
+    }),
     where: whereFlag,
     gpus: Flags.integer({ summary: 'number of dedicated GPUs', helpValue: 'N', min: 0, max: 1000 }),
     revocable: Flags.boolean({ summary: 'use revocable CPU and memory; the task is killed if they are reclaimed' }),
@@ -71,6 +75,10 @@ export default class TaskLaunch extends BaseCommand {
     const input = await loadTaskInputFromFlags(flags, after ?? []);
     const { getTerminalEnvVars } = await import('../../cli/workloads/task/local-terminal.js');
     const terminal = Object.entries(flags.tty ? getTerminalEnvVars() : {}).map(([name, value]) => `${name}=${value}`);
-    process.exitCode = await launchTask({ ...input, env: [...terminal, ...input.env], role: flags.role }, flags);
+    const request = { ...input, env: [...terminal, ...input.env], role: flags.role };
+    process.exitCode = await launchTask(request, flags, async (resolved) => {
+      const { launchAsRun } = await import('../../cli/workloads/job/launch-as-run.js');
+      return launchAsRun(resolved, flags);
+    });
   }
 }

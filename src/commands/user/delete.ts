@@ -4,6 +4,8 @@ import { clientFlagsWithTimeout, confirmationFlags } from '../../cli/shared/args
 
 export default class UserDelete extends BaseCommand {
   static override summary = 'Delete a user and all their tokens, after confirmation.';
+  static override description =
+    "The user's runs, schedules and apps continue, and the runs keep the user's run limits.";
   static override examples = ['mesoctl user delete ann', 'mesoctl user delete ann --yes'];
   static override helpExtras = {
     next: 'mesoctl user list',
@@ -19,12 +21,12 @@ export default class UserDelete extends BaseCommand {
     const { args, flags } = await this.parse(UserDelete);
     const { withSession } = await import('../../cli/shared/sessions/session.js');
     const { deleteUser } = await import('../../cli/access/account/users.js');
-    const { printChangedBy } = await import('../../cli/shared/sessions/changed-by.js');
+    const { reportLeftWork } = await import('../../cli/workloads/job/left-work.js');
     const { confirm, yes } = flags;
     const options = { name: args.user, confirm, yes, noInput: flags['no-input'] };
     process.exitCode = await withSession(flags, async (session) => {
       const status = await deleteUser(options, session);
-      if (status === 0) await printChangedBy(args.user, flags, session);
+      if (status === 0) await reportLeftWork(args.user, flags, session);
       return status;
     });
   }

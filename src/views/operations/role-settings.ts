@@ -9,6 +9,8 @@ import type { MasterSession } from './session.js';
 
 type Session = MasterSession<'callExtension'>;
 
+const RUNS_ONLY_API_VERSION = 15;
+
 export interface RoleSettings {
   readonly marked: ReadonlySet<string>;
   readonly runLimits: readonly RunLimits[];
@@ -31,12 +33,24 @@ export function sendPreemptible(role: string, preemptible: boolean, dry_run: boo
   return send({ type: 'SET_PREEMPTIBLE', set_preemptible: { role, preemptible, dry_run } }, unsupported, session);
 }
 
-export function sendRunLimits(
+/** Throws REFUSED if the limits have `runs_only` and the leader would silently omit it. */
+export async function checkRunsOnlySupport(limits: RunLimits | undefined, session: Session): Promise<void> {
+  if (limits?.runs_only === undefined) return;
+  const { info } = await withinTimeout(session.timeoutMs, 'the version of the leader', (signal) =>
+    session.client.callExtension({ type: 'GET_INFO' }, { signal }),
+  );
+  if ((info?.api_version ?? 0) >= RUNS_ONLY_API_VERSION) return;
+  const message = `cannot restrict role ${limits.role} to runs: the leader is older than 0.5.0. Upgrade all masters first`;
+  throw new MesoError('REFUSED', message, { suggestions: ['mesoctl upgrade check'] });
+}
+
+export async function sendRunLimits(
   limits: RunLimits,
   dry_run: boolean,
   session: Session,
   expected?: api.Expected,
 ): Promise<void> {
+  await checkRunsOnlySupport(limits, session);
   const unsupported = `cannot limit the runs of role ${limits.role}: the leader runs a version without run limits`;
   return send({ type: 'SET_RUN_LIMITS', set_run_limits: { limits, dry_run }, expected }, unsupported, session);
 }

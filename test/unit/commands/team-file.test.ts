@@ -56,7 +56,13 @@ test("the manual's file and all other keys survive printing", async () => {
 });
 
 test('run limits are a part of the quota', async () => {
-  const quota = { max_priority: 60, default_kill_after: '1h', max_kill_after: '2d', account_limit: { mem: '4G' } };
+  const quota = {
+    max_priority: 60,
+    default_kill_after: '1h',
+    max_kill_after: '2d',
+    account_limit: { mem: '4G' },
+    runs_only: true,
+  };
   const team = await read(JSON.stringify({ kind: 'team', name: 'shop', quota }));
   expect(team.quota?.run_limits).toMatchObject({ default_timeout: 3600, max_timeout: 172_800 });
   expect(toTeamDocument(team).quota).toEqual(quota);

@@ -57,6 +57,7 @@ const teamSchema = fields({
     default_kill_after: seconds.optional(),
     max_kill_after: seconds.optional(),
     account_limit: amounts.optional(),
+    runs_only: z.boolean().optional(),
   }).optional(),
   members: fields({ operate: names, view: names }).optional(),
   ci: z
@@ -110,6 +111,7 @@ const teamSchema = fields({
         default_timeout: quota?.default_kill_after,
         max_timeout: quota?.max_kill_after,
         account_limit: quota?.account_limit,
+        runs_only: quota?.runs_only || undefined,
       },
     },
     policy: {

@@ -6,26 +6,34 @@ import { queueRow } from '../../../views/fields/services/app-rows.js';
 import { isRunActive } from '../../../views/fields/services/job.js';
 import { ALL_RUNS_COLUMNS, QUEUE_COLUMNS } from '../../../views/fields/services/service-fields.js';
 import { NON_DESTRUCTIVE } from '../../../views/operations/deleted-names.js';
-import type { KeptResources } from '../../../wire/gen/mesoctl-claims.js';
+import type { Response } from '../../../wire/gen/mesoctl-api.js';
+import type { LaunchedTask } from '../../../wire/gen/mesoctl-claims.js';
 import { confirm } from '../../shared/input/confirm.js';
-import { createListPrinter, type ServicesListFlags } from '../../shared/list/print-services-list.js';
+import { createListPrinter, printList, type ServicesListFlags } from '../../shared/list/print-services-list.js';
 import { keptResourcesToJson, printKeptResources } from '../../shared/output/kept-resources.js';
+import { resolveOutputFormat } from '../../shared/output/output-format.js';
 import { send, withServicesSession } from '../../shared/sessions/services-session.js';
 import { type ClusterSession, withinTimeout } from '../../shared/sessions/session.js';
+import { fetchLaunchedTasks } from './account-work.js';
 import type { JobDeleteFlags } from './delete-jobs.js';
 import { jobToJson, queuedRunToJson } from './job-json.js';
-import { fetchOwnerFilter } from './own-account.js';
+import { LAUNCHED_TASK_COLUMNS, launchedTaskToJson, printLaunchedTasks, toLaunchedTaskRow } from './launched-tasks.js';
+import { fetchOwnerFilter, type OwnerFilter, type OwnerFlags } from './own-account.js';
 import { resolveWholeJobs } from './resolve-job.js';
 
-const KEPT_TIMEOUT_MS = 2_000;
+const CLAIMS_TIMEOUT_MS = 2_000;
 
-export function listQueue(
-  role: string | undefined,
-  flags: ServicesListFlags & { readonly all?: boolean; readonly mine?: boolean },
-): Promise<void> {
+type QueueFlags = ServicesListFlags & OwnerFlags & { readonly all?: boolean };
+
+export function listQueue(role: string | undefined, flags: QueueFlags): Promise<void> {
   return withServicesSession(flags, async (session) => {
-    const { cluster, services } = session;
-    const { all } = flags;
+    const { cluster, console, services } = session;
+    const { all = false } = flags;
+    const format = resolveOutputFormat(flags);
+    const hasRecords = format === 'json' || format === 'yaml';
+    // What the master adds is shown only in records and in the footers of a terminal.
+    const usesMaster = hasRecords || console.columns !== undefined;
+    const early = all && usesMaster ? fetchClaims(cluster, true) : undefined;
     const queue = await withinTimeout(cluster.timeoutMs, 'the queue', (signal) =>
       services.queue({ all, role }, signal),
     );
@@ -40,7 +48,9 @@ export function listQueue(
       .filter(({ account }) => isSelected(account))
       .map((queued, index) => ({ ...queueRow(queued, index), queued }));
     const isWaiting = rows.some(({ queued }) => queued.reason !== undefined);
-    const kept = isWaiting ? await fetchKept(cluster) : [];
+    const claims = await (early ?? (isWaiting && usesMaster ? fetchClaims(cluster, false) : undefined));
+    const kept = (isWaiting && claims?.kept) || [];
+    const launched = selectLaunched(claims?.launched_tasks?.tasks, role, isSelected);
     const kept_for_replacements = keptResourcesToJson(kept);
     // Positions count within a role, so they would be ambiguous without it.
     const showsRole = flags.columns !== undefined || rows.some((row) => row.role !== rows[0]?.role);
@@ -49,9 +59,16 @@ export function listQueue(
         columns: (all ? ALL_RUNS_COLUMNS : QUEUE_COLUMNS).filter(({ key }) => showsRole || key !== 'role'),
         optionalColumns: { label: ({ label }) => label !== '' },
         nameOf: ({ name }) => name,
-        recordOf: ({ queued }) => ({ ...queuedRunToJson(queued), kept_for_replacements }),
+        recordOf: ({ index, queued }) => ({
+          ...queuedRunToJson(queued),
+          kept_for_replacements,
+          // Only the first record has them, because the output would otherwise grow with the product of both lists.
+          launched_tasks: all ? (index === 0 ? launched : []).map(launchedTaskToJson) : undefined,
+        }),
         empty: {
-          text: flags.mine ? `None of your runs is ${state}.` : `No run is ${state}.`,
+          text: flags.mine
+            ? `None of your runs is ${state}.`
+            : `No run${flags.account ? ` of ${flags.account}` : ''} is ${state}.`,
           hint: 'Try: mesoctl job list',
         },
         explain: 'mesoctl why job',
@@ -59,16 +76,41 @@ export function listQueue(
       flags,
     );
     await print(rows, session);
-    printKeptResources(kept, session.console);
+    printLaunchedTasks(launched, session);
+    printKeptResources(kept, console);
+    if (hasRecords && rows.length === 0 && launched.length > 0)
+      console.printMessage('To list the active tasks of task launch, add --launched instead of --all.');
   });
 }
 
-/** A failure does not prevent the list, which the scheduler has already returned. */
-async function fetchKept({ client, timeoutMs }: ClusterSession): Promise<readonly KeptResources[]> {
-  const response = await withinTimeout(Math.min(timeoutMs, KEPT_TIMEOUT_MS), 'the list of claims', (signal) =>
-    client.callExtension({ type: 'LIST_CLAIMS' }, { signal }),
+/** Implements `job queue --launched`. */
+export function listLaunchedTasks(role: string | undefined, flags: QueueFlags): Promise<void> {
+  return printList(
+    {
+      columns: LAUNCHED_TASK_COLUMNS,
+      fetchRows: async (session) => {
+        const tasks = await fetchLaunchedTasks(session.cluster);
+        if (tasks === undefined)
+          throw new MesoError('REFUSED', 'cannot use --launched: the leader is older than 0.5.0. Upgrade the masters');
+        return selectLaunched(tasks, role, await fetchOwnerFilter(flags, session)).map(toLaunchedTaskRow);
+      },
+      nameOf: ({ task_id }) => task_id.value,
+      recordOf: launchedTaskToJson,
+      empty: { text: 'No task of task launch is active.', hint: 'Try: mesoctl job queue --all' },
+    },
+    flags,
+  );
+}
+
+function selectLaunched(tasks: readonly LaunchedTask[] = [], role: string | undefined, isSelected: OwnerFilter) {
+  return tasks.filter((task) => (role ?? task.role) === task.role && isSelected(task.account));
+}
+
+/** A failure does not prevent the list, which comes from the scheduler. */
+function fetchClaims({ client, timeoutMs }: ClusterSession, launched_tasks: boolean): Promise<Response | undefined> {
+  return withinTimeout(Math.min(timeoutMs, CLAIMS_TIMEOUT_MS), 'the list of claims', (signal) =>
+    client.callExtension({ type: 'LIST_CLAIMS', list_claims: { launched_tasks } }, { signal }),
   ).catch(() => undefined);
-  return response?.kept ?? [];
 }
 
 /** Sets the priority of a job, or of a label's active jobs. Returns the exit status. */

@@ -1,16 +1,24 @@
-/** Implements `--mine` of the job commands. */
+/** Implements `--mine` and `--account` of the job commands. */
 import { MesoError } from '../../../base/error.js';
 import { callAccountApi } from '../../shared/sessions/account-calls.js';
 import type { ServicesSession } from '../../shared/sessions/services-session.js';
 
+export interface OwnerFlags {
+  readonly mine?: boolean;
+  readonly account?: string | undefined;
+}
+
+export type OwnerFilter = (account: string | undefined) => boolean;
+
 /**
- * Returns a predicate that accepts only the caller's account with `--mine`, and every account without it. Throws
- * REFUSED if an anonymous caller uses the flag.
+ * Returns a predicate that accepts only the account that the flags select, or every account without them. Throws
+ * REFUSED if an anonymous caller uses `--mine`.
  */
 export async function fetchOwnerFilter(
-  { mine }: { readonly mine?: boolean },
+  { account: name, mine }: OwnerFlags,
   { cluster }: ServicesSession,
-): Promise<(account: string | undefined) => boolean> {
+): Promise<OwnerFilter> {
+  if (name !== undefined) return (account) => account === name;
   if (mine !== true) return () => true;
   const principal = (await callAccountApi({ type: 'WHOAMI' }, 'whoami', 'your account', cluster))?.principal;
   if (principal !== undefined) return (account) => account === principal;

@@ -6,6 +6,7 @@ import { formatCountWithNoun, formatElapsedMs, workloadName } from '../../../bas
 import { sh } from '../../../base/text/shell-word.js';
 import { clampTimerDelay } from '../../../base/timer-delay.js';
 import { forcedKillText } from '../../../services/api/messages/failure-remedy.js';
+import type { JobReport } from '../../../services/api/reports.js';
 import type { Run } from '../../../services/records/jobs.js';
 import { jobIdOfName } from '../../../services/spec/app-id.js';
 import { type ArrayIndexes, memberIndexesOf, parseArrayIndexes } from '../../../services/spec/array-indexes.js';
@@ -16,16 +17,26 @@ import { type ChangeSession, withChangeSession } from '../../shared/sessions/cha
 import { type ServicesSession, send } from '../../shared/sessions/services-session.js';
 import type { ServicesWatch } from '../../shared/sessions/services-watch.js';
 import { withinTimeout } from '../../shared/sessions/session.js';
+import {
+  describeOtherWork,
+  fetchLaunchedTasks,
+  formatWorkList,
+  killLaunchedTasks,
+  NO_OTHER_WORK,
+  type OtherWork,
+  selectOtherWork,
+  suspendJobs,
+} from './account-work.js';
 import type { JobDeleteFlags } from './delete-jobs.js';
 import { jobRunToJson } from './job-json.js';
 import { findRun } from './job-name.js';
-import { fetchOwnerFilter } from './own-account.js';
+import { fetchOwnerFilter, type OwnerFilter, type OwnerFlags } from './own-account.js';
 import { fetchJobsNamed, resolveJobs } from './resolve-job.js';
 import { watchRuns } from './run-job.js';
 
-export interface JobStopFlags extends JobDeleteFlags {
+export interface JobStopFlags extends JobDeleteFlags, OwnerFlags {
   readonly detach: boolean;
-  readonly mine?: boolean;
+  readonly all?: boolean;
   readonly index?: string | undefined;
 }
 
@@ -33,12 +44,13 @@ export interface JobStopFlags extends JobDeleteFlags {
 const MAX_ACTIVE_INDEXES = 1_000;
 
 /**
- * Stops `target`: one run (JOB/RUN) or a job's active runs (JOB). Without a target, `--mine` is required and all of the
- * user's runs are stopped. Returns the exit status.
+ * Stops `target`: one run (JOB/RUN) or a job's active runs (JOB). Without a target, the flags must select an account, and
+ * all of its runs are stopped. Returns the exit status.
  */
 export function stopJob(target: string | undefined, flags: JobStopFlags): Promise<number> {
-  const { index, mine } = flags;
-  if (target === undefined && (mine !== true || index !== undefined))
+  const { account, all, index, mine } = flags;
+  if (all && target !== undefined) throw invalidFlagError('--all', 'applies to a whole account: omit JOB');
+  if (target === undefined && ((mine !== true && account === undefined) || index !== undefined))
     throw new MesoError('BAD_INPUT', 'JOB is missing: specify JOB or JOB/RUN, or only --mine for all your runs');
   const indexes = index === undefined ? undefined : parseArrayIndexes(index);
   if (typeof indexes === 'string') throw invalidFlagError('--index', indexes);
@@ -47,8 +59,13 @@ export function stopJob(target: string | undefined, flags: JobStopFlags): Promis
     const { console, services } = session;
     const found = await findActiveRuns(target, flags, session, DESTRUCTIVE);
     if (found.runs.length === 0) console.printMessage(found.ifNone);
-    const runs = withIndexes(found.runs, indexes);
-    if (runs.length > 0 && !(await confirmStop(target ?? 'yours', runs, flags, change))) return 1;
+    let runs = withIndexes(found.runs, indexes);
+    const other = target === undefined ? await findOtherWork(found, session) : NO_OTHER_WORK;
+    const included = all ? other : NO_OTHER_WORK;
+    if (!(await confirmStop(target ?? account ?? 'yours', runs, included, flags, change))) return 1;
+    await suspendJobs(included.scheduled, session);
+    // A schedule may have created another run while the prompt waited.
+    if (included.scheduled.length > 0) ({ runs } = await findActiveRuns(target, flags, session, DESTRUCTIVE));
     for (const { id } of runs) {
       if (interrupts.first !== undefined) return 128 + interrupts.first.signal;
       await withinTimeout(timeoutMs, 'the response', (signal) =>
@@ -63,26 +80,55 @@ export function stopJob(target: string | undefined, flags: JobStopFlags): Promis
           : `${flags.detach || interrupts.first ? 'Stopping' : 'Stopped'} the unfinished indexes among ${index} of ${run.id}.`,
       );
     if (interrupts.first !== undefined) return 128 + interrupts.first.signal;
+    const status = await killLaunchedTasks(included.launched, !flags.detach, session.cluster);
+    const left = all ? [] : describeOtherWork(other);
+    if (left.length > 0) {
+      const owner = account === undefined ? '--mine' : sh`--account ${account}`;
+      console.printMessage(formatWorkList('This work continues:', left));
+      console.printMessage(`To stop it too: mesoctl job stop ${owner} --all`);
+    }
     if (flags.json) await console.print(`${JSON.stringify(after.map(jobRunToJson))}\n`);
-    return 0;
+    return status;
   });
+}
+
+/** Warns if the leader cannot list the tasks of `task launch`, which must not keep the runs from being stopped. */
+async function findOtherWork(
+  { isSelected, jobs }: ActiveRuns,
+  { cluster, console }: ServicesSession,
+): Promise<OtherWork> {
+  const tasks = await fetchLaunchedTasks(cluster).catch(() => undefined);
+  if (tasks === undefined)
+    console.printMessage(
+      'mesoctl: warning: the leader did not list the tasks of task launch. If there are any, they keep running',
+    );
+  return selectOtherWork(jobs, tasks ?? [], isSelected);
 }
 
 function describeStop({ id, killedAfterGraceSeconds: grace, state }: Run): string {
   return `${id} ${RUN_OUTCOME_PHRASES[state] ?? 'is being stopped'}.${grace ? ` It was ${forcedKillText(grace)}.` : ''}`;
 }
 
-/** Returns the selected active runs, newest first, and the message for the case that there are none. */
+interface ActiveRuns {
+  /** The selected active runs, newest first. */
+  readonly runs: readonly Run[];
+  /** The message for the case that there are none. */
+  readonly ifNone: string;
+  /** The jobs that were searched. */
+  readonly jobs: readonly JobReport[];
+  readonly isSelected: OwnerFilter;
+}
+
 export async function findActiveRuns(
   target: string | undefined,
-  flags: JobDeleteFlags & Pick<JobStopFlags, 'mine'>,
+  flags: Partial<JobDeleteFlags> & OwnerFlags,
   session: ServicesSession,
   use: NameUse,
-): Promise<{ readonly runs: readonly Run[]; readonly ifNone: string }> {
+): Promise<ActiveRuns> {
   const { services } = session;
   const isSelected = await fetchOwnerFilter(flags, session);
   const runs: Run[] = [];
-  let ifNone = `You have no active runs${target === undefined ? '' : ` of ${target}`}.`;
+  let ifNone = `${flags.account === undefined ? 'You have' : `${flags.account} has`} no active runs${target === undefined ? '' : ` of ${target}`}.`;
   const { jobs, run } =
     target === undefined
       ? { jobs: await fetchJobsNamed([], session), run: undefined }
@@ -92,13 +138,13 @@ export async function findActiveRuns(
     const report = await send(session, (signal) => services.job(spec.id, signal));
     if (report !== undefined) runs.push(...(run === undefined ? report.runs : [findRun(report, run)]));
   }
-  if (target !== undefined && !flags.mine) {
+  if (target !== undefined && !flags.mine && flags.account === undefined) {
     const name = jobIdOfName(target) === jobs[0]?.spec.id ? workloadName(target) : target;
     ifNone = run === undefined ? `${name} has no active runs.` : `${target} has already finished.`;
   }
   const active = runs.filter((one) => isRunActive(one) && isSelected(one.account));
   // Sorts newest first, so that queued runs are stopped before the runs they wait for, and thus never start.
-  return { runs: active.sort((a, b) => b.dueAt - a.dueAt), ifNone };
+  return { runs: active.sort((a, b) => b.dueAt - a.dueAt), ifNone, jobs, isSelected };
 }
 
 /** Keeps the array runs that contain any of `indexes`, if given. Throws NOT_FOUND if that removes every run. */
@@ -114,19 +160,23 @@ function withIndexes(runs: readonly Run[], indexes: ArrayIndexes | undefined): r
   });
 }
 
-/** Prompts for confirmation if there are several runs or the context requires it. */
+/** Prompts for confirmation if there is other work or several runs, or if the context requires it. */
 function confirmStop(
   job: string,
   runs: readonly Run[],
+  other: OtherWork,
   flags: JobStopFlags,
   { session }: ChangeSession,
 ): Promise<boolean> {
   const { cluster, console } = session;
-  if (runs.length === 1 && cluster.context?.confirm !== 'name') return Promise.resolve(true);
-  const items = runs.map(({ id, state }) => `${id}, ${state}`);
+  const others = describeOtherWork(other);
+  const unconfirmed = cluster.context?.confirm === 'name' ? 0 : 1;
+  if (others.length === 0 && runs.length <= unconfirmed) return Promise.resolve(true);
+  const items = [...runs.map(({ id, state }) => `${id}, ${state}`), ...others];
+  const what = others.length > 0 ? 'all this work' : formatCountWithNoun(runs.length, 'run');
   return confirm(
     {
-      text: `Stop ${flags.index ? `indexes ${flags.index} in ` : ''}${formatCountWithNoun(runs.length, 'run')} of ${job}?`,
+      text: `Stop ${flags.index ? `indexes ${flags.index} in ` : ''}${what} of ${job}?`,
       items,
       hasDryRun: false,
     },

@@ -6,9 +6,10 @@ import { currentUserName } from '../../../base/system/account.js';
 import { addContextToError, type ClusterFlags, type ResolvedCluster } from '../../../client/contexts/choose-cluster.js';
 import { refreshContext, resolveClusterAccess } from '../../../client/contexts/resolve-cluster.js';
 import { OperatorClient } from '../../../client/operator-client.js';
-import { soleTeamName } from '../../../security/rules/teams.js';
+import { fallbackRoleOf, soleTeamName } from '../../../security/rules/teams.js';
 import type { AccountDefaults } from '../../../services/spec/account-defaults.js';
 import { HOST_NETWORK_LABEL } from '../../../wire/launch-label.js';
+import { findRunsOnlyRole } from '../../../wire/run-limits.js';
 import { clientFlags, parseTimeoutFlag } from '../../shared/args/client-flags.js';
 import { readFlagInput, STDIN } from '../../shared/input/flag-file.js';
 import { InterruptSignalListener, SIGPIPE_NUMBER } from '../../shared/input/interrupts.js';
@@ -34,10 +35,22 @@ export interface LaunchOptions extends ConsoleFlags, ClusterFlags {
 
 /** The first signal kills the tasks and waits, the second stops waiting, and a third exits immediately. */
 const INTERRUPT_STAGES = 2;
-const WHOAMI_TIMEOUT_MS = 5000;
+const ACCOUNT_TIMEOUT_MS = 5000;
 
-/** Launches the task that the flags describe and returns the exit status. */
-export async function launchTask(input: TaskRequestInput, options: LaunchOptions): Promise<number> {
+interface Account extends AccountDefaults {
+  /** True if the master accepts only runs from the account in the role of the launch. */
+  readonly isRunsOnly?: boolean;
+}
+
+/**
+ * Launches the task that the flags describe and returns the exit status. Calls `submitAsRun` instead if the role
+ * accepts only runs.
+ */
+export async function launchTask(
+  input: TaskRequestInput,
+  options: LaunchOptions,
+  submitAsRun: (input: TaskRequestInput) => Promise<number>,
+): Promise<number> {
   const { instances, interactive, tty } = options;
   const filterOf = async (texts?: readonly string[]) =>
     texts && (await import('./request/where-request.js')).parseAgentFilter(texts);
@@ -47,14 +60,20 @@ export async function launchTask(input: TaskRequestInput, options: LaunchOptions
     withTaskSecrets(parseTaskRequest({ ...input, role, workdir }, { userName: user, env: process.env }), input.secrets);
   // Parses once without account defaults, only to report invalid flags before any request is sent.
   parse({});
+  parseTimeoutFlag(options.timeout);
   if (instances !== undefined && (interactive || tty))
     throw invalidFlagError('--instances', 'cannot be used with -i or -t, which attach to a single task');
   const cluster = await resolveClusterAccess(options, process.env);
+  const account = await fetchAccount(cluster, options.role);
+  if (account.isRunsOnly) {
+    const user = input.user ?? (input.image === undefined ? (account.user ?? currentUserName()) : undefined);
+    return submitAsRun({ ...input, role: account.role ?? input.role, user });
+  }
   const where = await filterOf(input.where && (await resolveWhere(input.where, cluster)));
   return run(
     cluster,
-    (defaults, console) => {
-      const request = { ...parse(defaults), where };
+    (console) => {
+      const request = { ...parse(account), where };
       const labels = [...(request.labels ?? []), ...(input.networks?.includes('host') ? [HOST_NETWORK_LABEL] : [])];
       return buildLaunchSpec({ ...request, labels }, { console, instances });
     },
@@ -110,7 +129,9 @@ export async function launchTasksFromFile(
   const parse = (defaults: AccountDefaults) =>
     parseLaunchFile(text, { file, role: defaults.role ?? role, userName: defaults.user ?? currentUserName() });
   parse({});
-  return run(await resolveClusterAccess(options, process.env), parse, { ...options, isList: true });
+  const cluster = await resolveClusterAccess(options, process.env);
+  const account = await fetchAccount(cluster, options.role);
+  return run(cluster, () => parse(account), { ...options, isList: true });
 }
 
 interface RunOptions extends LaunchOptions {
@@ -118,39 +139,47 @@ interface RunOptions extends LaunchOptions {
 }
 
 /**
- * Fetches defaults from the caller's account: its only user and, if `givenRole` is `*`, its only role or team. Errors
- * are ignored here, because the framework's subscription reports them.
+ * Fetches the account's only user and, if `givenRole` is `*`, its default role. Errors are ignored here, because the
+ * framework's subscription reports them.
  */
-async function fetchAccountDefaults({ access, masters }: ResolvedCluster, givenRole: string): Promise<AccountDefaults> {
+async function fetchAccount({ access, masters }: ResolvedCluster, givenRole: string): Promise<Account> {
   if (access?.authorities === undefined) return {};
   const client = new OperatorClient({ access, masters });
-  const response = await client
-    .callExtension({ type: 'WHOAMI' }, { signal: AbortSignal.timeout(WHOAMI_TIMEOUT_MS) })
-    .catch(() => undefined);
-  client.close();
-  const [role, user] = [response?.whoami?.roles, response?.whoami?.run_as].map((names) =>
-    names?.length === 1 ? names[0] : undefined,
-  );
-  return {
-    role: givenRole !== '*' || role?.endsWith('/%') ? undefined : (role ?? soleTeamName(response?.whoami?.roles)),
-    user,
-  };
+  const signal = AbortSignal.timeout(ACCOUNT_TIMEOUT_MS);
+  const call = (type: 'WHOAMI' | 'LIST_CLAIMS') => client.callExtension({ type }, { signal }).catch(() => undefined);
+  try {
+    const { level, principal = '', roles = [], run_as = [] } = (await call('WHOAMI'))?.whoami ?? {};
+    const role = givenRole === '*' ? (soleRoleOf(roles) ?? soleTeamName(roles) ?? fallbackRoleOf(roles)) : undefined;
+    // An account of level `framework` cannot submit runs, so it gets the master's refusal.
+    const mayBeLimited = roles.length + run_as.length > 0 && level !== 'FRAMEWORK';
+    const limits = (mayBeLimited && (await call('LIST_CLAIMS'))?.run_limits) || [];
+    return {
+      role,
+      user: run_as.length === 1 ? run_as[0] : undefined,
+      isRunsOnly: findRunsOnlyRole(limits, role ?? givenRole, principal) !== undefined,
+    };
+  } finally {
+    client.close();
+  }
+}
+
+function soleRoleOf([role, ...others]: readonly string[]): string | undefined {
+  return others.length === 0 && !role?.endsWith('/%') ? role : undefined;
 }
 
 async function run(
   cluster: ResolvedCluster,
-  describe: (defaults: AccountDefaults, console: TaskConsole | undefined) => LaunchSpec,
+  describe: (console: TaskConsole | undefined) => LaunchSpec,
   options: RunOptions,
 ): Promise<number> {
   const fitTimeoutMs = parseTimeoutFlag(options.timeout);
-  const defaults = await fetchAccountDefaults(cluster, options.role);
   const interrupts = new InterruptSignalListener(INTERRUPT_STAGES);
   try {
     const output = createTaskOutputWriter(interrupts);
     const { printMessage } = output;
     if (cluster.warning !== undefined) printMessage(cluster.warning);
     const console = openTaskConsole(options, output, () => interrupts.raise(SIGPIPE_NUMBER));
-    const launch = describe(defaults, console);
+    const launch = describe(console);
     const interrupt = interrupts.stage(0);
     const leave = interrupts.stage(1);
     interrupt.addEventListener(

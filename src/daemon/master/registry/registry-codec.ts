@@ -25,6 +25,7 @@ export const NOTIFICATIONS_FEATURE_LEVEL = 6;
 export const RUN_LIMITS_FEATURE_LEVEL = 6;
 export const TEAMS_FEATURE_LEVEL = 6;
 export const IMAGES_FEATURE_LEVEL = 6;
+export const RUNS_ONLY_FEATURE_LEVEL = 8;
 export const SILENCES_FEATURE_LEVEL = 8;
 export const HEARTBEATS_FEATURE_LEVEL = 8;
 export const FIRST_RELEASE_FEATURE_LEVEL = 2;

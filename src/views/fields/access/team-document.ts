@@ -21,7 +21,7 @@ export function toTeamDocument({
   storage = {},
 }: Team) {
   const { driver_volumes = [], host_paths = [], networks } = policy;
-  const { account_limit, default_timeout, max_priority, max_timeout } = quota?.run_limits ?? {};
+  const { account_limit, default_timeout, max_priority, max_timeout, runs_only } = quota?.run_limits ?? {};
   const formatAmounts = (of: Quota['limits'] = {}) =>
     unlessEmpty(
       mapSorted(of, ({ value }, resource) => {
@@ -41,6 +41,7 @@ export function toTeamDocument({
       default_kill_after: default_timeout && DURATION.format(default_timeout),
       max_kill_after: max_timeout && DURATION.format(max_timeout),
       account_limit: formatAmounts(account_limit),
+      runs_only: runs_only || undefined,
     }),
     members: unlessEmpty({ operate: sorted(members?.operate), view: sorted(members?.view) }),
     ci: unlessEmpty([

@@ -11,7 +11,7 @@ import type { Quota, SetTeam, Team } from '../../../wire/gen/mesoctl-teams.js';
 import { toTeamDocument } from '../../fields/access/team-document.js';
 import { replaceControlChars } from '../../text/width.js';
 import { fetchQuotaConfigs, quotaConfigOf } from '../cluster-settings.js';
-import { readRoleSettings } from '../role-settings.js';
+import { checkRunsOnlySupport, readRoleSettings } from '../role-settings.js';
 import { type AccountCallSession, noteLeftTeams, sendAccountCall } from './account-calls.js';
 import { listNewViolations, readFrameworkUsers, readWorkloads, type TeamSession } from './team-workloads.js';
 
@@ -93,6 +93,7 @@ export async function storeTeam(
   const stored = before.get(team.name);
   // An unchanged quota is not sent, because the masters would reject it if the role is above its limit.
   const quota = hasSame(team, stored, (document) => document.quota) ? undefined : team.quota;
+  await checkRunsOnlySupport(quota?.run_limits, session);
   const set_team: SetTeam = { team: { ...team, quota }, create: stored === undefined, force, dry_run: dryRun };
   const { teams = [], users = [] } = await sendAccountCall(
     { type: 'SET_TEAM', set_team, expected: { ...expected, team: stored } },

@@ -16,8 +16,10 @@ import { type ClaimRecord, claimKeyOf } from '../model/claim.js';
 import type { FrameworkRecord } from '../model/framework.js';
 import type { MasterEvent } from '../protocol.js';
 import { describeClaim, listKept } from '../read/claims.js';
+import { listLaunchedTasks } from '../read/launched-tasks.js';
 import type { Context } from '../step/context.js';
 import { validateFrameworkPrincipal } from '../validation/authorization.js';
+import { validateRunsOnly } from '../validation/runs-only.js';
 import { ViewAuthorizer } from '../validation/view-authorizer.js';
 
 type CallEvent = Extract<MasterEvent, { kind: 'extension-call' }>;
@@ -32,8 +34,10 @@ const NOT_SUBSCRIBED = reject('conflict', 'Cannot claim resources: the framework
 export function handleClaim(context: Context, event: CallEvent, call: Claim): void {
   const { allocator, state } = context;
   const framework = state.frameworks.get(call.framework_id.value);
+  const runsOnly = validateRunsOnly(context, event.caller, call.role);
   const error =
     validateCaller(context, event.caller, call) ??
+    (runsOnly === undefined ? undefined : reject('forbidden', runsOnly)) ??
     validateRequest(context, call) ??
     findConflict(context, framework, call);
   if (error !== undefined || framework === undefined) {
@@ -77,7 +81,7 @@ export function handleReleaseClaim(context: Context, event: CallEvent, call: Rel
 }
 
 /** Responds to LIST_CLAIMS. */
-export function* listClaims(context: Context, { caller, requestId }: CallEvent): Generator<void, void> {
+export function* listClaims(context: Context, { call, caller, requestId }: CallEvent): Generator<void, void> {
   const { approver, outbox, state } = context;
   const viewer = new ViewAuthorizer(approver, caller, state);
   const claims: ClaimStatus[] = [];
@@ -85,6 +89,7 @@ export function* listClaims(context: Context, { caller, requestId }: CallEvent):
     if (!state.claims.has(claim) || !viewer.seesOffer(claim.request)) continue;
     claims.push(yield* describeClaim(context, claim, viewer));
   }
+  const launched_tasks = call.list_claims?.launched_tasks ? yield* listLaunchedTasks(context, viewer) : undefined;
   const preemptible_roles = [...state.preemption.preemptibleRoles].filter((role) => viewer.seesQuota(role)).sort();
   const run_limits = context.runLimits.filter(({ role }) => viewer.seesQuota(role));
   const kept = listKept(context, viewer);
@@ -94,6 +99,7 @@ export function* listClaims(context: Context, { caller, requestId }: CallEvent):
     preemptible_roles,
     run_limits,
     ...(kept.length > 0 && { kept }),
+    ...(launched_tasks && { launched_tasks }),
   });
 }
 

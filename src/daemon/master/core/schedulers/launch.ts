@@ -25,6 +25,7 @@ import { buildMasterTaskStatus, type MasterTaskStatusFields } from '../tasks/sta
 import { addExecutor, addTaskWithoutAccounting } from '../tasks/tasks.js';
 import { authorizeLaunch } from '../validation/authorization.js';
 import type { NormalizedTask } from '../validation/normalization.js';
+import { validateRunsOnly } from '../validation/runs-only.js';
 import { validateLaunch } from '../validation/task.js';
 import type { AcceptCallContext } from './accept-scope.js';
 import { validateAgentSupport, withDefaultHostUser } from './docker-semantics.js';
@@ -121,6 +122,7 @@ function launchTask(scope: AcceptCallContext, prepared: NormalizedTask): void {
 export function authorizeTask(scope: AcceptCallContext, task: mesos.TaskInfo): string | undefined {
   const { caller, context, framework, role } = scope;
   return (
+    validateRunsOnly(context, caller, role) ??
     authorizeTeamPolicy(scope, task) ??
     authorizeLaunch(context.approver, caller, { info: framework.info, task, role }) ??
     authorizeDriverVolumes(scope, task)

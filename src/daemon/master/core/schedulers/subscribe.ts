@@ -21,6 +21,7 @@ import type { Context } from '../step/context.js';
 import { frameworkQueueKey } from '../step/keyed-queue.js';
 import { authorizeFrameworkRegistration, validateFrameworkPrincipal } from '../validation/authorization.js';
 import { parseFrameworkSettings } from '../validation/framework.js';
+import { validateNewRunsOnlyRoles } from '../validation/runs-only.js';
 import { summarizeCall } from './call-summary.js';
 import { validateTeamRoles } from './launch-teams.js';
 import { continueReconciliations } from './reconcile.js';
@@ -64,7 +65,8 @@ export function handleSubscribe(context: Context, event: SubscribeEvent): void {
   const forbidden =
     authorizeFrameworkRegistration(context.approver, caller, wanted) ??
     authorizeFrameworkId(caller, given) ??
-    validateTeamRoles(context, caller, wanted);
+    validateTeamRoles(context, caller, wanted) ??
+    validateNewRunsOnlyRoles(context, caller, wanted);
   if (forbidden !== undefined) {
     fail(context, event, forbidden);
     return;

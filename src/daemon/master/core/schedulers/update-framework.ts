@@ -12,6 +12,7 @@ import type { Context } from '../step/context.js';
 import { frameworkQueueKey } from '../step/keyed-queue.js';
 import { authorizeFrameworkRegistration } from '../validation/authorization.js';
 import { parseFrameworkSettings } from '../validation/framework.js';
+import { validateNewRunsOnlyRoles } from '../validation/runs-only.js';
 import { summarizeCall } from './call-summary.js';
 import { validateTeamRoles } from './launch-teams.js';
 import { refuseCall, type SchedulerRequest } from './refuse-call.js';
@@ -34,7 +35,8 @@ export function handleUpdateFramework(
   }
   const forbidden =
     authorizeFrameworkRegistration(context.approver, request.caller, info) ??
-    validateTeamRoles(context, request.caller, info);
+    validateTeamRoles(context, request.caller, info) ??
+    validateNewRunsOnlyRoles(context, request.caller, info);
   if (forbidden !== undefined) {
     refuseCall(context, request, 403, reject('forbidden', forbidden));
     return;

@@ -29,7 +29,7 @@ import { ListQueries } from './list.js';
 import { changeMembers, isMembershipCall, listMembers } from './members.js';
 import { handleReceiverCall, isReceiverCall } from './receiver-calls.js';
 import { describeClusterVersions } from './releases.js';
-import { setPreemptible, setRunLimits } from './role-settings.js';
+import { requireRunsOnlySupport, setPreemptible, setRunLimits } from './role-settings.js';
 import { handleSecretCall, isSecretCall } from './secret-calls.js';
 import { getLeaseHolder, handleStoreCall, isStoreCall, reportSymptoms } from './store-calls.js';
 import { getUsage, withTaskGpus } from './usage.js';
@@ -87,7 +87,10 @@ async function answer(
   if (call.type === 'WHOAMI') return whoAmI(context, caller);
   if (call.type === 'LEASE_GET') return getLeaseHolder(context, call);
   if (call.type === 'TRANSFER_LEADERSHIP') await recordTransfer(context, exchange, call.transfer_leadership?.name);
-  const tooOld = call.type === 'SET_TEAM' ? await requireTeamSupport(context) : undefined;
+  const limits = call.set_run_limits?.limits ?? call.set_team?.team.quota?.run_limits;
+  const tooOld =
+    (call.type === 'SET_TEAM' ? await requireTeamSupport(context) : undefined) ??
+    (limits?.runs_only === true ? await requireRunsOnlySupport(context, limits.role) : undefined);
   if (call.type === 'TRANSFER_LEADERSHIP') await context.usage().save();
   // Check leadership only now, because it may have changed while the body was read.
   if (!requireLeader(context, exchange)) return undefined;

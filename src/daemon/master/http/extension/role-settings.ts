@@ -16,6 +16,7 @@ import {
   describeOlderMaster,
   PREEMPTION_FEATURE_LEVEL,
   RUN_LIMITS_FEATURE_LEVEL,
+  RUNS_ONLY_FEATURE_LEVEL,
 } from '../../registry/registry-codec.js';
 import { proposalErrorToRejection } from '../../registry/registry-result.js';
 import { toRunLimitsRecord } from '../../registry/run-limit-records.js';
@@ -75,6 +76,15 @@ export async function setRunLimits(
     feature: [RUN_LIMITS_FEATURE_LEVEL, 'run limits'],
   });
   return error ?? { type: 'SET_RUN_LIMITS' };
+}
+
+/** Rejects `runs_only` while a master that would not enforce it can become the leader. */
+export async function requireRunsOnlySupport(
+  { registry }: SettingContext,
+  role: string,
+): Promise<Rejection | undefined> {
+  const older = describeOlderMaster(await registry.members(), RUNS_ONLY_FEATURE_LEVEL, 'that limit');
+  return older === undefined ? undefined : reject('conflict', `cannot restrict role ${role} to runs: ${older}`);
 }
 
 async function store(context: SettingContext, change: Change): Promise<Rejection | undefined> {
