@@ -65,6 +65,15 @@ describe('rewriteUsageError', () => {
   });
 
   it.each([
+    ['job:set', '--mem', 'submit it again with "job run JOB --mem N"'],
+    ['job:run', '--mail-type', '--after-any'],
+    ['job:stop', '--signal', 'job signal'],
+  ])('says what replaces %s %s', async (id, flag, advice) => {
+    const error = (await Parser.parse([flag], { flags: FLAGS }).catch((thrown: unknown) => thrown)) as Errors.CLIError;
+    expect(rewriteUsageError(error, { id, flagNames: [] }).message).toContain(advice);
+  });
+
+  it.each([
     ['--replicas', '. Did you mean --instances?'],
     ['--memory', '. Did you mean --mem?'],
     ['--jsn', '. Did you mean --json?'],
@@ -97,6 +106,8 @@ it.each([
   ['1:00:00', 3_600_000],
   ['48:01:02', 172_862_000],
   ['2-00:01:02', 172_862_000],
+  ['2-12', 216_000_000],
+  ['2-00:01', 172_860_000],
   ['90m', 5_400_000],
   ['1:30', expect.objectContaining({ message: expect.stringContaining('"1:30" is not a duration') })],
   ['1:60:00', expect.objectContaining({ message: expect.stringContaining('"1:60:00" is not a duration') })],

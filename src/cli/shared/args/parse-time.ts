@@ -38,14 +38,12 @@ export function parsePastTime(written: string, nowMs: number): number | Rejectio
 }
 
 /**
- * Rewrites a time limit in Slurm's notation, such as `1:30:00` or `2-00:00:00`, as a duration with units. Other text is
- * returned unchanged. That includes `1:30`, which could mean minutes or hours.
+ * Rewrites a time limit in Slurm's notation, such as `1:30:00`, `2-12` or `2-12:30:00`, as a duration with units. Other text
+ * is returned unchanged. That includes `1:30`, which could mean minutes or hours.
  */
 export async function normalizeTimeLimit(written: string): Promise<string> {
-  return written.replace(
-    /^(?:(\d+)-)?(\d+):([0-5]\d):([0-5]\d)$/,
-    (_, days = '0', hours, minutes, seconds) => `${days}d${hours}h${minutes}m${seconds}s`,
-  );
+  const [, days, hours, minutes, seconds] = /^(?:(\d+)-)?(\d+)(?::([0-5]\d))?(?::([0-5]\d))?$/.exec(written) ?? [];
+  return (days ?? seconds) === undefined ? written : `${days ?? 0}d${hours}h${minutes ?? 0}m${seconds ?? 0}s`;
 }
 
 function readTimeExpression(written: string, nowMs: number): number | Rejection {

@@ -39,6 +39,21 @@ const SLURM_EQUIVALENTS: ReadonlyMap<string, string> = new Map([
   ['--time', '--kill-after'],
 ]);
 
+const NEW_RUN_ADVICE =
+  'A run keeps its resources: stop it with "job stop", and submit it again with "job run JOB FLAG"';
+
+/** Advice for the flags that users expect of a command, although it has no equivalent. The key is `COMMAND FLAG`. */
+const ADVICE: ReadonlyMap<string, string> = new Map([
+  ...['--cpus', '--disk', '--gpus', '--mem'].map(
+    (flag) => [`job:set ${flag}`, NEW_RUN_ADVICE.replace('FLAG', `${flag} N`)] as const,
+  ),
+  [
+    'job:run --mail-type',
+    'To be notified, submit a second run with --after-any: see "mesoctl help batch/dependencies"',
+  ],
+  ['job:stop --signal', 'Use "mesoctl job signal JOB SIGNAL"'],
+]);
+
 /** The flags of Docker and kubectl that have another name in every command. */
 const EQUIVALENTS: ReadonlyMap<string, string> = new Map([
   ['--memory', '--mem'],
@@ -81,6 +96,8 @@ function withoutValue(word: string): string {
 }
 
 function unknownFlag(flag: string, commandId: string, flagNames: readonly string[]): string {
+  const advice = ADVICE.get(`${commandId} ${flag}`);
+  if (advice !== undefined) return `unknown flag ${flag}. ${advice}`;
   const known = flagNames.map((name) => `--${name}`);
   const equivalent = (commandId.startsWith('job:') ? SLURM_EQUIVALENTS.get(flag) : undefined) ?? EQUIVALENTS.get(flag);
   // The dashes always match, so they must not make a short flag look similar.
