@@ -20,7 +20,7 @@ export default class ProjectRun extends BaseCommand {
   static override helpExtras = {
     next: 'mesoctl job logs RUN · mesoctl job stop RUN',
     exits:
-      "the command's exit status · 128+n killed by signal n · 3 no such project or service · 5 no built-in scheduler · 6 refused in the current state · 7 not placed within a given --timeout · 125 output is missing",
+      "the command's exit status · 128+n killed by signal n · 1 could not be started · 3 no such project or service · 5 no built-in scheduler · 6 refused in the current state · 7 not placed within a given --timeout · 125 output is missing",
   };
   static override changes = true as const;
   static override baseFlags = servicesFlags;
@@ -29,7 +29,10 @@ export default class ProjectRun extends BaseCommand {
   static override flags = {
     ...newRunFlags,
     env: jobFlags.env,
-    entrypoint: Flags.string({ summary: "replace the image's entrypoint; '' removes it", helpValue: 'PROGRAM' }),
+    entrypoint: Flags.string({
+      summary: "replace the image's entrypoint: 'sh -c'; '' removes it",
+      helpValue: 'PROGRAM',
+    }),
     interactive: Flags.boolean({ char: 'i', summary: 'pass stdin to the command (default)', allowNo: true }),
     tty: Flags.boolean({ char: 't', summary: 'allocate a terminal (default on a terminal)', allowNo: true }),
   };

@@ -1,5 +1,7 @@
 /** Implements `project run`, the counterpart of `docker compose run`. */
 import { MesoError } from '../../../base/error.js';
+import { invalidFlagError, unwrapParsedFlag } from '../../../base/flags/bad-flag.js';
+import { splitCommand } from '../../../compose/variables.js';
 import { send, withServicesSession } from '../../shared/sessions/services-session.js';
 import { printWarnings } from '../app/apply-documents.js';
 import { jobRunArgs } from '../job/job-request.js';
@@ -17,7 +19,8 @@ interface ProjectRunFlags extends JobRunFlags {
 /** `names` are the arguments before `--`. Returns the exit status. */
 export function runInService(names: readonly string[], words: readonly string[], given: ProjectRunFlags) {
   const service = parseServiceName(names);
-  const { detach, entrypoint } = given;
+  const { detach } = given;
+  const [entrypoint, ...entrypointArgs] = given.entrypoint === undefined ? [] : splitEntrypoint(given.entrypoint);
   if (service === undefined || (words.length === 0 && !entrypoint))
     throw new MesoError('BAD_INPUT', 'specify a project, one of its services, and a command after --', {
       suggestions: ['mesoctl project run PROJECT SERVICE -- COMMAND'],
@@ -26,11 +29,11 @@ export function runInService(names: readonly string[], words: readonly string[],
   const tty = given.tty ?? (interactive && process.stdin.isTTY === true && process.stdout.isTTY === true);
   const flags = { ...given, interactive, tty, lease: detach ? undefined : LEASE };
   // A single word with spaces is a script, unless the caller has chosen its interpreter.
-  const args = entrypoint ? [...words] : jobRunArgs(words);
+  const args = entrypoint ? [...entrypointArgs, ...words] : jobRunArgs(words);
   const request = {
     ...{ service, args, ...tieToCommand(flags), ...attachmentOf(flags) },
     // Like `cmd`, a script bypasses the entrypoint.
-    entrypoint: args.length > words.length ? '' : entrypoint,
+    entrypoint: !entrypoint && args.length > words.length ? '' : entrypoint,
     env: { ...(tty && getTerminalEnvVars()), ...envOf({ env: given.env ?? [] }) },
   };
   return withServicesSession(flags, async (session) => {
@@ -43,6 +46,20 @@ export function runInService(names: readonly string[], words: readonly string[],
       return response;
     });
   });
+}
+
+/**
+ * Splits a program from its arguments, as Compose does. A path with spaces, such as `/opt/my app/run`, stays whole unless
+ * an option or another absolute path follows. Throws BAD_INPUT.
+ */
+export function splitEntrypoint(text: string): readonly string[] {
+  if (!/^[^\s/]+\s|\s[-/]/.test(text)) return [text];
+  const { cutAt, words } = unwrapParsedFlag('--entrypoint', splitCommand(text));
+  if (cutAt === undefined) return words;
+  throw invalidFlagError(
+    '--entrypoint',
+    `"${cutAt}" needs a shell: use --entrypoint 'sh -c', and put the script after --`,
+  );
 }
 
 /** Accepts `PROJECT SERVICE`, `PROJECT/SERVICE` and `PROJECT PROJECT/SERVICE`. */
