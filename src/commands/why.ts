@@ -77,6 +77,8 @@ export default class Why extends BaseCommand {
       return runWhyRoute(args.id, flags);
     }
     const { runWhy } = await import('../cli/inspect/why/run-why.js');
-    await runWhy(args, flags);
+    if (args.kind !== 'task' || args.id === undefined) return runWhy(args, flags);
+    const { withTaskOfRun } = await import('../cli/workloads/job/task-of-run.js');
+    await withTaskOfRun(args.id, flags, (id) => runWhy({ ...args, id }, flags));
   }
 }

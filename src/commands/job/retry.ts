@@ -8,7 +8,7 @@ export default class JobRetry extends BaseCommand {
   static override description = [
     'Uses the current job definition, with the command and environment variables that job run passed to the',
     "original run. Prints the command's output and exits with its status. The run continues after Ctrl-C.",
-    'Of an array, only the indexes that did not succeed run again.',
+    'Of an array, only the indexes that did not succeed run again. Of a label, each run that failed is retried.',
   ].join('\n');
   static override examples = ['mesoctl job retry report', 'mesoctl job retry report/RUN --detach'];
   static override helpExtras = {
@@ -23,7 +23,7 @@ export default class JobRetry extends BaseCommand {
 
   async run(): Promise<void> {
     const { args, flags, metadata } = await this.parse(JobRetry);
-    const { retryJob } = await import('../../cli/workloads/job/run-job.js');
+    const { retryJob } = await import('../../cli/workloads/job/retry-job.js');
     const waitsWithoutLimit = metadata.flags.timeout?.setFromDefault === true;
     process.exitCode = await retryJob(args.job, { ...flags, waitsWithoutLimit });
   }

@@ -2,7 +2,7 @@ import { BaseCommand } from '../../cli/base-command.js';
 import { Args, Flags } from '../../cli/oclif.js';
 import { splitAtDoubleDash } from '../../cli/shared/args/arguments.js';
 import { servicesFlags } from '../../cli/shared/args/services-flags.js';
-import { batchFlags, jobFlags, newRunFlags, runConditionFlags } from '../../cli/workloads/job/job-flags.js';
+import { batchFlags, exportFlag, jobFlags, newRunFlags, runConditionFlags } from '../../cli/workloads/job/job-flags.js';
 import { loadTaskInputFromFlags } from '../../cli/workloads/launch/request/task-flags.js';
 
 export default class JobRun extends BaseCommand {
@@ -39,7 +39,7 @@ export default class JobRun extends BaseCommand {
     ...runConditionFlags,
     ...newRunFlags,
     name: Flags.string({ summary: 'label an unnamed job, and give it your home directory', helpValue: 'LABEL' }),
-    export: Flags.boolean({ summary: 'pass your variables and umask, through a private file in your shared home' }),
+    export: exportFlag,
     sandbox: Flags.boolean({ summary: 'start in the sandbox, not in the current directory', exclusive: ['workdir'] }),
     suspend: Flags.boolean({ summary: 'hold the run in the queue until job resume' }),
     interactive: Flags.boolean({ char: 'i', summary: 'pass stdin to the command; the run stops when you disconnect' }),

@@ -2,7 +2,7 @@ import { BaseCommand } from '../../cli/base-command.js';
 import { Args, Flags } from '../../cli/oclif.js';
 import { splitAtDoubleDash } from '../../cli/shared/args/arguments.js';
 import { servicesFlags } from '../../cli/shared/args/services-flags.js';
-import { batchFlags, jobFlags, parentJobsFlag } from '../../cli/workloads/job/job-flags.js';
+import { batchFlags, exportFlag, jobFlags, parentJobsFlag } from '../../cli/workloads/job/job-flags.js';
 import { loadTaskInputFromFlags } from '../../cli/workloads/launch/request/task-flags.js';
 import { taskSecretFlags } from '../../cli/workloads/secret/secret-flags.js';
 
@@ -32,6 +32,7 @@ export default class JobSchedule extends BaseCommand {
     ...jobFlags,
     ...batchFlags,
     ...taskSecretFlags({ canRemove: true }),
+    export: { ...exportFlag, allowNo: true },
     cron: Flags.string({
       summary: 'minute, hour, day of the month, month, day of the week',
       helpValue: 'PATTERN',
@@ -53,7 +54,7 @@ export default class JobSchedule extends BaseCommand {
     const { args, flags } = await this.parse(JobSchedule, [...before]);
     const input = await loadTaskInputFromFlags(flags, after ?? [], { canRemove: true });
     const { scheduleJob } = await import('../../cli/workloads/job/schedule-job.js');
-    const { error, output, retries, role, scope } = flags;
-    await scheduleJob(args.job, { ...input, error, output, retries, role, scope }, flags);
+    const { error, export: exports, output, retries, role, scope } = flags;
+    await scheduleJob(args.job, { ...input, error, exports, output, retries, role, scope }, flags);
   }
 }

@@ -26,8 +26,9 @@ export default class TaskAttach extends BaseCommand {
     const { withSession } = await import('../../cli/shared/sessions/session.js');
     const { attachToTask } = await import('../../cli/workloads/task/attach-task.js');
     const input = !flags['no-stdin'];
-    process.exitCode = await withSession(flags, (session) =>
-      attachToTask({ reference: args.task, framework: flags.framework, input }, session),
+    const { withRunningTaskOfRun } = await import('../../cli/workloads/job/task-of-run.js');
+    process.exitCode = await withRunningTaskOfRun(args.task, flags, (reference) =>
+      withSession(flags, (session) => attachToTask({ reference, framework: flags.framework, input }, session)),
     );
   }
 }

@@ -9,11 +9,13 @@ export default class TaskExec extends BaseCommand {
     "The command shares the task's namespaces, limits, user, environment and directory, and terminates with the",
     'task. Arguments after -- work as in task launch. Ctrl-C is sent to the command. Ctrl-p Ctrl-q disconnects and',
     'terminates the command; the task keeps running. When the command exits, its background processes are killed,',
-    'except in Docker Engine.',
+    "except in Docker Engine. With a label or JOB/RUN, and without --user, the command also gets the run's",
+    'directory, home and exported variables.',
   ].join('\n');
   static override examples = [
     'mesoctl task exec -it web -- sh',
     'mesoctl task exec web -- cat conf/app.yaml',
+    'mesoctl task exec -it train -- bash',
     'mesoctl task exec -i db -- psql < dump.sql',
   ];
   static override usage = 'TASK [flags] -- COMMAND [ARG...]';
@@ -41,6 +43,14 @@ export default class TaskExec extends BaseCommand {
     const options = { reference: args.task, framework, words: after ?? [], misplaced, interactive, tty, user };
     // Validate first. Without `--`, the `-c` of `sh -c` would be reported as an unknown context.
     validateExecArgs(options);
-    process.exitCode = await withSession(flags, (session) => execInTask(options, session));
+    const { withRunningTaskOfRun } = await import('../../cli/workloads/job/task-of-run.js');
+    process.exitCode = await withRunningTaskOfRun(args.task, flags, async (reference, run) => {
+      // Another user could not read the run's exported variables.
+      const words =
+        run === undefined || user !== undefined
+          ? options.words
+          : (await import('../../cli/workloads/job/job-request.js')).inContextOfRun(options.words, run);
+      return withSession(flags, (session) => execInTask({ ...options, reference, words }, session));
+    });
   }
 }

@@ -30,7 +30,10 @@ export default class TaskFiles extends BaseCommand {
     const { resolveOutputFormat } = await import('../../cli/shared/output/output-format.js');
     const { listSandbox } = await import('../../cli/workloads/sandbox/list-files.js');
     const { framework, recursive } = flags;
-    const options = { reference: args.task, framework, path: args.path, recursive, format: resolveOutputFormat(flags) };
-    await withSession(flags, (session) => listSandbox(options, session));
+    const options = { framework, path: args.path, recursive, format: resolveOutputFormat(flags) };
+    const { withTaskOfRun } = await import('../../cli/workloads/job/task-of-run.js');
+    await withTaskOfRun(args.task, flags, (reference) =>
+      withSession(flags, (session) => listSandbox({ ...options, reference }, session)),
+    );
   }
 }

@@ -31,9 +31,12 @@ export default class TaskForward extends BaseCommand {
     const { forwardPorts, parseForwardedPort } = await import('../../cli/workloads/task/forward-ports.js');
     const { findContainer } = await import('../../cli/workloads/task/task-container.js');
     const ports = argv.slice(1).map(String).map(parseForwardedPort);
-    process.exitCode = await withSession(flags, async (session) => {
-      const task = await findContainer({ reference: args.task, framework: flags.framework }, session);
-      return forwardPorts(ports, () => Promise.resolve(task), session);
-    });
+    const { withRunningTaskOfRun } = await import('../../cli/workloads/job/task-of-run.js');
+    process.exitCode = await withRunningTaskOfRun(args.task, flags, (reference) =>
+      withSession(flags, async (session) => {
+        const task = await findContainer({ reference, framework: flags.framework }, session);
+        return forwardPorts(ports, () => Promise.resolve(task), session);
+      }),
+    );
   }
 }

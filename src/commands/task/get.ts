@@ -39,12 +39,15 @@ export default class TaskGet extends BaseCommand {
 
   async run(): Promise<void> {
     const { argv, flags } = await this.parse(TaskGet);
-    const [reference = '', ...paths] = argv.map(String);
+    const [task = '', ...paths] = argv.map(String);
     const { withSession } = await import('../../cli/shared/sessions/session.js');
     const { downloadSandboxFiles } = await import('../../cli/workloads/sandbox/get-files.js');
     const { force, framework, json, output } = flags;
-    process.exitCode = await withSession(flags, (session) =>
-      downloadSandboxFiles({ reference, framework, paths, output, force, json }, session),
+    const { withTaskOfRun } = await import('../../cli/workloads/job/task-of-run.js');
+    process.exitCode = await withTaskOfRun(task, flags, (reference) =>
+      withSession(flags, (session) =>
+        downloadSandboxFiles({ reference, framework, paths, output, force, json }, session),
+      ),
     );
   }
 }

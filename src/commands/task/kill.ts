@@ -51,6 +51,8 @@ export default class TaskKill extends BaseCommand {
   async run(): Promise<void> {
     const { argv, flags } = await this.parse(TaskKill);
     const { runKill } = await import('../../cli/workloads/task/run-kill.js');
-    process.exitCode = await runKill(argv.map(String), flags);
+    const { withAdviceForRuns } = await import('../../cli/workloads/job/task-of-run.js');
+    const references = argv.map(String);
+    process.exitCode = await withAdviceForRuns(references, flags, () => runKill(references, flags));
   }
 }

@@ -35,8 +35,9 @@ export default class TaskLogs extends BaseCommand {
     const { withSession } = await import('../../cli/shared/sessions/session.js');
     const { showLogs } = await import('../../cli/shared/logs/task-logs.js');
     const names = stdout && stderr ? (['stdout', 'stderr'] as const) : ([stderr ? 'stderr' : 'stdout'] as const);
-    process.exitCode = await withSession(flags, (session) =>
-      showLogs({ reference: args.task, framework, names, follow, since, tail }, session),
+    const { withTaskOfRun } = await import('../../cli/workloads/job/task-of-run.js');
+    process.exitCode = await withTaskOfRun(args.task, flags, (reference) =>
+      withSession(flags, (session) => showLogs({ reference, framework, names, follow, since, tail }, session)),
     );
   }
 }

@@ -1,6 +1,6 @@
 import { BaseCommand } from '../../cli/base-command.js';
-import { Flags } from '../../cli/oclif.js';
-import { longTimeoutFlags, taskArgs } from '../../cli/shared/args/client-flags.js';
+import { Args, Flags } from '../../cli/oclif.js';
+import { longTimeoutFlags } from '../../cli/shared/args/client-flags.js';
 
 export default class TaskResize extends BaseCommand {
   static override summary = 'Change the CPU and memory of a running task.';
@@ -21,7 +21,9 @@ export default class TaskResize extends BaseCommand {
   };
   static override changes = 'unless --dry-run' as const;
   static override baseFlags = longTimeoutFlags;
-  static override args = taskArgs;
+  static override args = {
+    task: Args.string({ description: 'task name, ID, or ID prefix or suffix', required: true }),
+  };
   static override flags = {
     cpus: Flags.string({ summary: 'new number of CPU cores', helpValue: 'N' }),
     mem: Flags.string({ summary: 'new memory size: 512, 512M, 2G', helpValue: 'SIZE' }),

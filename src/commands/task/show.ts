@@ -23,6 +23,7 @@ export default class TaskShow extends BaseCommand {
   async run(): Promise<void> {
     const { args, flags } = await this.parse(TaskShow);
     const { showTask } = await import('../../cli/inspect/show/show-task.js');
-    await showTask(args.task, flags);
+    const { withTaskOfRun } = await import('../../cli/workloads/job/task-of-run.js');
+    await withTaskOfRun(args.task, flags, (reference) => showTask(reference, flags));
   }
 }

@@ -1,6 +1,8 @@
 import { Parser } from '@oclif/core';
 import { expect, it } from 'vitest';
 import { runJob } from '../../../src/cli/workloads/job/run-job.js';
+import { describeZeroTimeLimit } from '../../../src/cli/workloads/job/submission-checks.js';
+import { splitEntrypoint } from '../../../src/cli/workloads/project/run-in-service.js';
 import AppRun from '../../../src/commands/app/run.js';
 import AppSet from '../../../src/commands/app/set.js';
 import JobRun from '../../../src/commands/job/run.js';
@@ -32,3 +34,26 @@ it.each(Object.entries({ AppRun, AppSet, JobRun, JobSchedule, TaskLaunch }))(
     expect((await Parser.parse(['--gpus', '0'], { flags: { gpus } })).flags).toEqual({ gpus: 0 });
   },
 );
+
+it.each([
+  ['0', 1],
+  ['0d0h0m0s', 1],
+  ['10', 0],
+])('--kill-after %s gets %i warnings', (killAfter, count) => {
+  expect(describeZeroTimeLimit({ killAfter } as never)).toHaveLength(count);
+});
+
+it.each([
+  ['', ['']],
+  ['sh', ['sh']],
+  ["sh -c 'echo a b'", ['sh', '-c', 'echo a b']],
+  ['python manage.py', ['python', 'manage.py']],
+  ['/bin/sh -c', ['/bin/sh', '-c']],
+  ['/opt/my app/run', ['/opt/my app/run']],
+])('project run splits --entrypoint "%s" into %j', (text, words) => {
+  expect(splitEntrypoint(text)).toEqual(words);
+});
+
+it('project run refuses an entrypoint that Compose would cut at a shell operator', () => {
+  expect(() => splitEntrypoint('migrate && serve')).toThrow('needs a shell');
+});

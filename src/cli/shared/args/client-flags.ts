@@ -37,7 +37,7 @@ export const frameworkArgs = {
 };
 
 export const taskArgs = {
-  task: Args.string({ description: 'task name, ID, or ID prefix or suffix', required: true }),
+  task: Args.string({ description: 'task name, ID, ID prefix or suffix, or else a label or JOB/RUN', required: true }),
 };
 
 /** Flags of commands that query agents directly. */

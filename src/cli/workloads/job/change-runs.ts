@@ -7,6 +7,7 @@ import { sh } from '../../../base/text/shell-word.js';
 import { durationSecondsSchema } from '../../../services/formats/marathon/file-schemas.js';
 import { DURATION } from '../../../services/formats/native/units.js';
 import { hasWaitingTask, type Run } from '../../../services/records/jobs.js';
+import { attemptEach } from '../../shared/errors/join-failures.js';
 import { confirm } from '../../shared/input/confirm.js';
 import { type ServicesSession, send, withServicesSession } from '../../shared/sessions/services-session.js';
 import type { JobDeleteFlags } from './delete-jobs.js';
@@ -44,9 +45,9 @@ export function changeActiveRuns(target: string | undefined, change: Change, fla
     const isDestructive = change.action === 'requeue' || 'timeout' in change;
     const { ifNone, runs } = await findActiveRuns(target, flags, session, { isDestructive });
     if (runs.length === 0) throw new MesoError('REFUSED', ifNone, { suggestions: [sh`mesoctl job show ${target}`] });
-    // A run without a task is already in the queue, which is an error only if no other run is selected.
-    const started = runs.filter(({ members, state }) => state !== 'waiting' && members?.active !== 0);
-    const selected = change.action === 'requeue' && started.length > 0 ? started : runs;
+    // If the change applies to no run, the scheduler's refusal says why.
+    const applicable = runs.filter((run) => appliesTo(run, change));
+    const selected = applicable.length > 0 ? applicable : runs;
     if (!(await changeRuns(selected, change, flags, session))) return 1;
     if (!flags.json) return 0;
     const after: Run[] = [];
@@ -55,6 +56,12 @@ export function changeActiveRuns(target: string | undefined, change: Change, fla
     await session.console.print(`${JSON.stringify(after.map(jobRunToJson))}\n`);
     return 0;
   });
+}
+
+/** A run without a task is already in the queue, and only an array has `%N`. */
+function appliesTo({ members, spec, state }: Run, change: Change): boolean {
+  if (change.action === 'requeue') return state !== 'waiting' && members?.active !== 0;
+  return !('max_running' in change) || spec.run.array !== undefined;
 }
 
 /** Prints `warning`, and applies the change to each run. Returns false if the user does not confirm it. */
@@ -74,12 +81,12 @@ export async function changeRuns(
   const options = { yes: flags.yes, noInput: flags['no-input'], confirm: flags.confirm };
   const needsConsent = runs.length > 1 || (change.action === 'requeue' && cluster.context?.confirm === 'name');
   if (needsConsent && !(await confirm(question, options, { console, context: cluster.context }))) return false;
-  for (const run of runs) {
+  await attemptEach(runs, async (run) => {
     const request = { kind: 'run', name: run.id, ...change } as const;
     const { warnings = [] } = await send(session, (signal) => services.native.act(request, signal));
     console.printMessage(`${run.id} ${describeChange(run, change)}`);
     for (const { message } of warnings) console.printMessage(`mesoctl: warning: ${message}`);
-  }
+  });
   return true;
 }
 

@@ -1,8 +1,8 @@
 /**
- * Implements `job run --export`. The caller's variables go into a private file in their home directory, which the run
+ * Implements `--export` of `job run` and `job schedule`. The caller's variables go into a private file in their home directory, which the run
  * loads (services/spec/run-command.ts). They never enter the job's definition, which colleagues can read.
  *
- * Once the run is accepted, an empty file `FILE@JOB` records the job that needs FILE.
+ * Once the request is accepted, an empty file `FILE@JOB` records the job that needs FILE.
  */
 
 import { createHash, randomUUID } from 'node:crypto';
@@ -10,7 +10,6 @@ import { mkdir, readdir, rm, writeFile } from 'node:fs/promises';
 import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { getErrorMessage, MesoError } from '../../../base/error.js';
-import type { ChangeResponse } from '../../../services/api/changes.js';
 import { formatEnvironmentFile } from '../../../services/spec/run-command.js';
 import { callAccountApi } from '../../shared/sessions/account-calls.js';
 import { type ServicesSession, send } from '../../shared/sessions/services-session.js';
@@ -18,14 +17,14 @@ import { fetchJobsNamed } from './resolve-job.js';
 
 /** The number of earlier files that one submission checks, so that its cost does not grow with theirs. */
 const MAX_CHECKED_FILES = 20;
-/** The errors that prove that no run was created. */
+/** The errors that prove that the request changed nothing. */
 const REFUSALS: ReadonlySet<string> = new Set(['BAD_INPUT', 'NOT_ALLOWED', 'NOT_FOUND', 'REFUSED']);
 
-/** Saves the caller's variables, and calls `submit` with the path of the file. */
-export async function submitWithEnvironment(
+/** Saves the caller's variables, and calls `submit` with the path of the file. It must return the job that needs the file. */
+export async function submitWithEnvironment<Response extends { readonly job?: string | undefined }>(
   session: ServicesSession,
-  submit: (file: string) => Promise<ChangeResponse>,
-): Promise<ChangeResponse> {
+  submit: (file: string) => Promise<Response>,
+): Promise<Response> {
   const functions = Object.keys(process.env).flatMap((name) => /^BASH_FUNC_(.+?)(?:%%|\(\))$/.exec(name)?.[1] ?? []);
   if (functions.length > 0)
     session.console.printMessage(

@@ -69,14 +69,18 @@ export const batchFlags = {
   }),
 };
 
+export const exportFlag = Flags.boolean({
+  summary: 'pass your variables, home and umask, through a private file in your shared home',
+});
+
 export function parentJobsFlag(summary: string) {
   return Flags.string({ summary, helpValue: 'JOB', multiple: true, multipleNonGreedy: true });
 }
 
 export const runConditionFlags = {
-  after: parentJobsFlag('start once the newest run of JOB, or JOB/RUN, has succeeded'),
-  'after-any': parentJobsFlag('start once that run has finished in any way'),
-  'after-failure': parentJobsFlag('start only if that run finishes without success'),
+  after: parentJobsFlag('start once the newest run of JOB, JOB/RUN, or all runs of a label have succeeded'),
+  'after-any': parentJobsFlag('start once they have finished in any way'),
+  'after-failure': parentJobsFlag('start once they have finished, if one did not succeed'),
 };
 
 /** Flags of commands that start a run and follow it. */

@@ -36,8 +36,11 @@ export function showJobLogs(target: string, flags: JobLogFlags): Promise<number>
     if (since !== undefined && jobIdOfName(target) === report.spec.id && (index ?? rank) === undefined)
       return printLogs({ search: (sinceMs) => [jobTaskSearch(report, sinceMs)] }, flags, session);
     const run = selectRun(target, report, flags);
-    const reference =
-      (run.members ? undefined : lastTaskOf(run)) ?? (await findMemberTask(run, index ?? rank, session));
+    const { index: shown, taskId: reference } = await findLoggedTask(run, index ?? rank, session);
+    if (shown !== undefined && (index ?? rank) === undefined)
+      session.console.printMessage(
+        `mesoctl: showing ${memberNoun(run)} ${shown}; select another with --${memberNoun(run)}`,
+      );
     return showLogs(
       { reference, framework: undefined, names: selectLogStreams(flags), follow, since, tail },
       { ...session.cluster, services: session.services },
@@ -57,7 +60,7 @@ function selectRun(target: string, { runs, spec: { id } }: JobReport, { index, r
   throw noLogsError(id, `${target} has no ${index === undefined ? `gang rank ${rank}` : `array index ${index}`}`);
 }
 
-function hasStarted(run: Run): boolean {
+export function hasStarted(run: Run): boolean {
   const { members, startedAt, state } = run;
   if (members === undefined) return lastTaskOf(run) !== undefined;
   return startedAt !== undefined || (state !== 'waiting' && members.waiting < members.total);
@@ -73,11 +76,14 @@ function lastTaskOf({ earlierTasks = [], place, taskId }: Run): string | undefin
   return place === undefined ? earlierTasks[0]?.taskId : taskId;
 }
 
-async function findMemberTask(
+/** Returns the run's newest task with logs. Of an array or gang, the default member is the failed or the lowest. */
+export async function findLoggedTask(
   run: Run,
   wanted: number | undefined,
-  { cluster, console, services }: ServicesSession,
-): Promise<string> {
+  { cluster, services }: ServicesSession,
+): Promise<{ readonly taskId: string; readonly index?: number }> {
+  const own = run.members === undefined ? lastTaskOf(run) : undefined;
+  if (own !== undefined) return { taskId: own };
   const noun = memberNoun(run);
   const from = wanted ?? run.failedIndex ?? 0;
   const [member] = await withinTimeout(cluster.timeoutMs, 'the tasks of the run', (signal) =>
@@ -89,9 +95,7 @@ async function findMemberTask(
       run.jobId,
       `${noun} ${from} of ${run.id} has no logs: its current attempt has not started, or it finished over 7 days ago`,
     );
-  if (wanted === undefined)
-    console.printMessage(`mesoctl: showing ${noun} ${member.index}; select another with --${noun}`);
-  return taskId;
+  return { taskId, index: member.index };
 }
 
 /** Like `lastTaskOf`. A member keeps no list of earlier tasks, but its tasks are numbered consecutively. */

@@ -5,8 +5,11 @@ import { invalidFlagError } from '../../../base/flags/bad-flag.js';
 import { durationSecondsSchema } from '../../../services/formats/marathon/file-schemas.js';
 import type { JobDocument } from '../../../services/formats/native/document-schema.js';
 import { DURATION } from '../../../services/formats/native/units.js';
+import type { Run } from '../../../services/records/jobs.js';
 import { ROOT_USER } from '../../../services/spec/images/image-semantics.js';
-import { SUBMIT_DIR_VARIABLE } from '../../../services/spec/job-spec.js';
+import { ENV_FILE_VARIABLE, SUBMIT_DIR_VARIABLE } from '../../../services/spec/job-spec.js';
+import { commandOfRun } from '../../../services/spec/run-command.js';
+import { labelOfJob } from '../../../wire/job-label.js';
 import { DEFAULT_CPUS, DEFAULT_MEM } from '../../shared/args/task-resources.js';
 import { applyTaskFlags } from '../app/container-request.js';
 import { setForeignSetting } from '../app/foreign-settings.js';
@@ -21,7 +24,7 @@ export interface JobInput extends TaskRequestInput {
   readonly error?: string | undefined;
   /** The label of an unnamed job. */
   readonly label?: string | undefined;
-  /** True if the run gets the caller's environment. */
+  /** True if the run gets the caller's environment. False removes an exported one from the job. */
   readonly exports?: boolean | undefined;
   /** True if the run starts in its sandbox, whatever directory it would otherwise get. */
   readonly sandbox?: boolean | undefined;
@@ -46,6 +49,7 @@ export function withJobFlags(before: JobDocument, input: JobInput, env: NodeJS.P
     { userName: '', env },
   );
   const job = structuredClone(before);
+  if (input.exports === false) delete job.env?.[ENV_FILE_VARIABLE];
   if (retries !== undefined) job.retries = retries;
   if (timeout.data !== undefined) job.timeout = DURATION.format(timeout.data);
   if (input.image !== undefined && (runtime !== undefined || job.metronome !== undefined)) {
@@ -84,7 +88,15 @@ export function inSandbox(job: JobDocument): JobDocument {
   return { ...job, env, workdir: undefined };
 }
 
-function validateFlags({ host_user = ROOT_USER }: JobDocument, input: JobInput): void {
+/** Returns the job set to load the variables that `--export` has saved in `file`, if there is one. */
+export function withEnvironmentFile<Job extends Pick<JobDocument, 'env'>>(job: Job, file: string | undefined): Job {
+  return file === undefined ? job : { ...job, env: { ...job.env, [ENV_FILE_VARIABLE]: file } };
+}
+
+function validateFlags(before: JobDocument, input: JobInput): void {
+  const { host_user = ROOT_USER } = before;
+  if (input.exports && (input.image ?? before.image) !== undefined)
+    throw invalidFlagError('--export', 'cannot be used with an image: use --env');
   const { dockerParams = [], hostUser = host_user, image, mustPull, networks, runtime, scope, volumes } = input;
   if (volumes?.some((text) => parseVolumeName(text) !== undefined))
     throw invalidFlagError(
@@ -93,6 +105,11 @@ function validateFlags({ host_user = ROOT_USER }: JobDocument, input: JobInput):
     );
   if (image === undefined && (runtime !== undefined || mustPull === true))
     throw invalidFlagError(runtime === undefined ? '--pull' : '--runtime', 'requires --image');
+  if (input.stopSignal !== undefined && (image ?? before.image) === undefined)
+    throw invalidFlagError(
+      '--stop-signal',
+      'applies only to an image. Without one, every process gets SIGTERM: handle that signal and set --grace, or send another with "mesoctl job signal"',
+    );
   if (runtime === 'lxc')
     throw invalidFlagError('--runtime', 'jobs do not support LXC system containers: use task launch');
   if (runtime === 'docker' && hostUser !== ROOT_USER)
@@ -110,4 +127,10 @@ function validateFlags({ host_user = ROOT_USER }: JobDocument, input: JobInput):
 export function jobRunArgs(words: readonly string[]): string[] {
   const [first = ''] = words;
   return words.length === 1 && /\s/.test(first) ? ['/bin/sh', '-c', first] : [...words];
+}
+
+/** Wraps the words of a command, so that it starts in the run's directory, with its home and exported variables. */
+export function inContextOfRun(words: readonly string[], { spec }: Run): readonly string[] {
+  const command = { args: jobRunArgs(words), cmd: undefined, error: undefined, output: undefined };
+  return commandOfRun({ ...spec.run, ...command }, labelOfJob(spec)).args ?? words;
 }

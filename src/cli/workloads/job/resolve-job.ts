@@ -10,12 +10,13 @@ import { labelOfJob } from '../../../wire/job-label.js';
 import { type ServicesSession, send } from '../../shared/sessions/services-session.js';
 import { withinTimeout } from '../../shared/sessions/session.js';
 import { findJob, findRun, matchRuns, parseJobRunReference } from './job-name.js';
+import { type Jobs, printOtherRuns, selectConcurrentJobs } from './labelled-runs.js';
 
 const MAX_NAMED_JOBS = 3;
 
-interface ResolvedJobs {
+export interface ResolvedJobs {
   /** One job, or all jobs of a label with the newest run first. A report may have only one run, preferably an active one. */
-  readonly jobs: readonly [JobReport, ...JobReport[]];
+  readonly jobs: Jobs;
   /** The RUN of JOB/RUN or LABEL/RUN. There is then only one job. */
   readonly run: string | undefined;
 }
@@ -28,6 +29,18 @@ export async function resolveJobs(reference: string, session: ServicesSession, u
   const found = await matchJobs(reference, session);
   if (use.isDestructive) await refuseDeletedName(reference, found, session);
   return found;
+}
+
+/**
+ * Like `resolveJobs`, for a command that depends on the outcome of runs. It omits the jobs of a label that had ended
+ * before its newest run was submitted, and fetches each of the others with all its runs.
+ */
+export async function resolveConcurrentJobs(reference: string, session: ServicesSession): Promise<ResolvedJobs> {
+  const { jobs, run } = await matchJobs(reference, session);
+  const [newest, ...older] = selectConcurrentJobs(jobs);
+  const reports: [JobReport, ...JobReport[]] = [await fetchJob(newest.spec.id, session)];
+  for (const { spec } of older) reports.push(await fetchJob(spec.id, session));
+  return { jobs: reports, run };
 }
 
 /** Applies the rule of `deleted-names.ts`, in the order of precedence: a label, a job's name, a run's id, a part of that id. */
@@ -53,6 +66,17 @@ async function refuseDeletedName(reference: string, { jobs: [job], run }: Resolv
 }
 
 async function matchJobs(reference: string, session: ServicesSession): Promise<ResolvedJobs> {
+  const found = await findJobs(reference, session);
+  if (found !== undefined) return found;
+  // The list of all jobs can be large, and only the suggestion of a similar name needs it.
+  const candidates = await fetchJobsNamed([], session);
+  const { job, run } = parseJobRunReference(reference.replace(/^\//, ''), []);
+  rejectOthersLabel(candidates, job);
+  return { jobs: [findJob(candidates, job)], run };
+}
+
+/** Like `resolveJobs` for a command that destroys nothing, but returns undefined if no job matches. */
+export async function findJobs(reference: string, session: ServicesSession): Promise<ResolvedJobs | undefined> {
   const target = reference.replace(/^\//, '');
   const parent = target.split('/').slice(0, -1).join('/');
   const known = await fetchJobsNamed([parseJobRunReference(target, []).job, parent].filter(Boolean), session);
@@ -63,10 +87,7 @@ async function matchJobs(reference: string, session: ServicesSession): Promise<R
   if (ofRun !== undefined) return ofRun;
   const ids = known.map(({ spec }) => spec.id);
   const { job, run } = parseJobRunReference(target, ids);
-  // The list of all jobs can be large, and only the suggestion of a similar name needs it.
-  const candidates = ids.includes(jobIdOfName(job)) ? known : await fetchJobsNamed([], session);
-  if (!ids.includes(jobIdOfName(job))) rejectOthersLabel(candidates, job);
-  return { jobs: [findJob(candidates, job)], run };
+  return ids.includes(jobIdOfName(job)) ? { jobs: [findJob(known, job)], run } : undefined;
 }
 
 /** Throws NOT_FOUND if only other accounts use the label. Lists show it, so the error gives the names of their jobs. */
@@ -97,10 +118,13 @@ export async function resolveWholeJobs(
   return found.jobs;
 }
 
-/** Returns the newest job of the label, or else the job with this name, if there is one. */
-export async function findJobToRun(name: string, session: ServicesSession): Promise<JobReport | undefined> {
+/** Returns the jobs of the label, of which the first is to run again, or else the job with this name, if there is one. */
+export async function findJobsToRun(name: string, session: ServicesSession): Promise<readonly JobReport[]> {
   const known = await fetchJobsNamed([name], session);
-  return selectByLabel(known, name)[0] ?? known.find(({ spec }) => spec.id === jobIdOfName(name));
+  const [newest, ...older] = selectByLabel(known, name);
+  if (newest === undefined) return known.filter(({ spec }) => spec.id === jobIdOfName(name));
+  printOtherRuns([newest, ...older], newest, session);
+  return [newest, ...older];
 }
 
 /** Fetches at least the jobs that have one of these names or, among the caller's own, labels. Without names, it fetches all. */

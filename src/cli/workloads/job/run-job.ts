@@ -1,5 +1,5 @@
 /**
- * Implements `job run` and `job retry`: starts a run now and relays its output and exit status. Unless it has
+ * Implements `job run`: starts a run now and relays its output and exit status. Unless it has
  * a lease, the run continues if the client disconnects.
  */
 
@@ -9,17 +9,16 @@ import { workloadName } from '../../../base/text/format.js';
 import { sh } from '../../../base/text/shell-word.js';
 import type { ChangeResponse, RunRequest } from '../../../services/api/changes.js';
 import { canNeverStart, describeWaitReason } from '../../../services/api/messages/queue-messages.js';
-import type { JobReport, RunReport } from '../../../services/api/reports.js';
+import type { RunReport } from '../../../services/api/reports.js';
 import type { JobDocument } from '../../../services/formats/native/document-schema.js';
 import { LEASE } from '../../../services/formats/native/units.js';
-import type { Run } from '../../../services/records/jobs.js';
 import { jobIdFromRunId } from '../../../services/records/run-id.js';
 import { ENV_FILE_VARIABLE, SUBMIT_DIR_VARIABLE } from '../../../services/spec/job-spec.js';
 import { projectNameOf, serviceNameOf } from '../../../services/spec/project-spec.js';
-import { isRunActive, runToRetry } from '../../../views/fields/services/job.js';
 import { submitDocuments } from '../../../views/operations/submit-documents.js';
 import { isJobLabel, JOB_LABEL_KEY, JOB_LABEL_RULE } from '../../../wire/job-label.js';
 import { DEFAULT_CPUS, DEFAULT_MEM } from '../../shared/args/task-resources.js';
+import { attemptEach } from '../../shared/errors/join-failures.js';
 import { InterruptSignalListener } from '../../shared/input/interrupts.js';
 import {
   type ServicesSession,
@@ -36,19 +35,26 @@ import { type BatchFlags, parseBatchFlags, type RunConditionFlags, resolveRunCon
 import { submitWithEnvironment } from './exported-environment.js';
 import { describeIgnoredInput } from './ignored-input.js';
 import { jobRunToJson } from './job-json.js';
-import { findRun, parseJobName } from './job-name.js';
+import { parseJobName } from './job-name.js';
 import {
   inCurrentDirectory,
   inSandbox,
   type JobInput,
   jobRunArgs,
   newJobDocument,
+  withEnvironmentFile,
   withJobFlags,
 } from './job-request.js';
-import { findJobToRun } from './resolve-job.js';
+import { requireFeature } from './require-feature.js';
+import { findJobsToRun } from './resolve-job.js';
 import { MAX_RELAYED_RANKS, type RunOutputOptions, RunWatch } from './run-watch.js';
-import { fetchJobOf } from './show-job.js';
-import { checkInheritance, describeDirectoryChange, findSbatchHabits } from './submission-checks.js';
+import {
+  checkInheritance,
+  describeDirectoryChange,
+  describeStuckRuns,
+  describeZeroTimeLimit,
+  findSbatchHabits,
+} from './submission-checks.js';
 
 export interface JobRunFlags extends ServicesSessionFlags, RunOutputOptions {
   readonly detach: boolean;
@@ -84,7 +90,8 @@ export function runJob(
     if (tie.lease !== undefined) await requireFeature('leases', '--lease', session);
     if (flags.suspend) await requireFeature('run-changes', '--suspend', session);
     if (input.label !== undefined || input.exports) await requireFeature('submissions', '--name or --export', session);
-    const report = name === undefined ? undefined : await findJobToRun(name, session);
+    const named = name === undefined ? [] : await findJobsToRun(name, session);
+    const [report] = named;
     const id = name === undefined ? undefined : (report?.spec.id ?? parseJobName(name));
     const resource = id === undefined ? undefined : await send(session, (signal) => native.job({ name: id }, signal));
     const stored = resource?.definition as JobDocument | undefined;
@@ -96,7 +103,6 @@ export function runJob(
     if (flags['max-failures'] !== undefined && (flags.array ?? stored?.array) === undefined)
       throw invalidFlagError('--max-failures', 'applies only to an array: add --array');
     const hasImage = (input.image ?? stored?.image) !== undefined;
-    if (input.exports && hasImage) throw invalidFlagError('--export', 'cannot be used with an image: use --env');
     if (input.sandbox && hasImage) throw invalidFlagError('--sandbox', 'cannot be used with an image: use --workdir');
     const inherited = hasCommand && report && stored && checkInheritance(report, stored, input, settings);
     if (inherited) session.console.printMessage(`mesoctl: ${inherited}`);
@@ -107,6 +113,8 @@ export function runJob(
     const { array, nodes } = { ...stored, ...settings };
     const ignoredInput = flags.interactive ? undefined : await describeIgnoredInput((array ?? nodes) !== undefined);
     if (ignoredInput !== undefined) session.console.printMessage(`mesoctl: warning: ${ignoredInput}`);
+    for (const warning of [...describeStuckRuns(named), ...describeZeroTimeLimit(input)])
+      session.console.printMessage(`mesoctl: warning: ${warning}`);
     const after = await resolveRunConditions(flags, session);
     const common = { after, paused: flags.suspend || undefined, ...tie, ...attachmentOf(flags) };
     const submit = (request: RunRequest) =>
@@ -131,8 +139,10 @@ export function runJob(
         return response;
       }
       const where = await resolveMachineNames(input.where, session.cluster.client);
-      const job = { ...buildDocument(id, stored, { ...input, where }, session), ...settings };
-      if (envFile !== undefined) job.env = { ...job.env, [ENV_FILE_VARIABLE]: envFile };
+      const job = {
+        ...withEnvironmentFile(buildDocument(id, stored, { ...input, where }, session), envFile),
+        ...settings,
+      };
       if (input.label !== undefined) job.labels = { [JOB_LABEL_KEY]: input.label };
       const overrides = { keep_job: stored && true, env: flags.tty ? env : undefined };
       const response = await submitDocuments([documentOfFlags(job)], ([document]) =>
@@ -170,11 +180,6 @@ function validateNames(name: string | undefined, label: string | undefined): voi
   if (name !== undefined && !isJobLabel(name)) parseJobName(name);
 }
 
-async function requireFeature(feature: string, flag: string, session: ServicesSession): Promise<void> {
-  if (!(await send(session, (signal) => session.services.native.info(signal))).features.includes(feature))
-    throw new MesoError('REFUSED', `cannot use ${flag}: the scheduler is older than 0.4.0. Upgrade the masters`);
-}
-
 function buildDocument(
   id: string | undefined,
   stored: JobDocument | undefined,
@@ -206,56 +211,50 @@ export function tieToCommand({
   return { lease, ...((interactive || tty) && { interactive: tty ? 'terminal' : 'stdin' }) };
 }
 
-/** Retries `target`, which is JOB/RUN, or JOB for its last run. Returns the exit status. */
-export function retryJob(target: string, flags: JobRunFlags): Promise<number> {
-  return withServicesSession(flags, async (session) => {
-    const { report, run } = await fetchJobOf(target, session);
-    const { id: name } = run === undefined ? lastFailed(report) : findRun(report, run);
-    const retry = { kind: 'run', name, action: 'retry', ...attachmentOf(flags) } as const;
-    return followNewRun(session, flags, () => send(session, (signal) => session.services.native.act(retry, signal)));
-  });
-}
-
 export function attachmentOf({ detach, tty }: JobRunFlags) {
   // `attached` makes the task wait for a log reader. It is false with `--detach`, and with `--tty` on a terminal, which
   // receives the output directly.
   return { attached: !detach && !(tty && process.stdout.isTTY), attached_ranks: MAX_RELAYED_RANKS };
 }
 
-function lastFailed(report: JobReport): Run {
-  const run = runToRetry(report);
-  if (run !== undefined) return run;
-  const job = workloadName(report.spec.id);
-  if (report.runs.some(isRunActive))
-    throw new MesoError('REFUSED', `${job} still has an active run`, {
-      suggestions: [sh`mesoctl job logs -f ${job}`, sh`mesoctl job stop ${job}`],
-    });
-  const why = report.runs.length === 0 ? `${job} has not run yet` : `the last run of ${job} has not failed`;
-  throw new MesoError('REFUSED', `${why}: there is nothing to retry`, { suggestions: [sh`mesoctl job run ${job}`] });
-}
-
-/** Starts a run and follows it unless `--detach` is set. Returns the exit status. */
+/**
+ * Starts a run with each of `starts`, and follows the runs in turn unless `--detach` is set. Returns the first exit status
+ * that is not 0.
+ */
 export async function followNewRun(
   session: ServicesSession,
   flags: JobRunFlags,
-  start: () => Promise<Pick<ChangeResponse, 'name'>>,
+  ...starts: readonly (() => Promise<Pick<ChangeResponse, 'name'>>)[]
 ): Promise<number> {
   const interrupts = new InterruptSignalListener(1);
   let watch: ServicesWatch | undefined;
   try {
     watch = flags.detach ? undefined : await watchRuns(session, interrupts.stage(0));
-    const run = await fetchRun((await start()).name, session);
-    if (watch !== undefined) return await new RunWatch(run, session, watch, interrupts, flags).follow(flags);
-    const job = workloadName(run.jobId);
-    if (run.state === 'skipped') session.console.printMessage(`mesoctl: ${job} was skipped: ${run.message}`);
-    if (run.queued !== undefined && canNeverStart(run.queued))
-      session.console.printMessage(`mesoctl: warning: ${job} ${describeWaitReason(run.queued)}. It stays queued`);
-    await session.console.print(`${flags.json ? JSON.stringify(jobRunToJson(run)) : run.id}\n`);
-    return 0;
+    const submissions: Promise<RunReport>[] = [];
+    for (const start of starts) {
+      submissions.push(start().then(({ name }) => fetchRun(name, session)));
+      // A failure is reported below, so that the runs that did start are still printed or followed.
+      await Promise.allSettled(submissions.slice(-1));
+    }
+    const statuses: number[] = [];
+    await attemptEach(submissions, async (submission) => {
+      const run = await submission;
+      if (watch === undefined) await printNewRun(run, flags, session);
+      else statuses.push(await new RunWatch(run, session, watch, interrupts, flags).follow(flags));
+    });
+    return statuses.find((status) => status !== 0) ?? 0;
   } finally {
     watch?.close();
     interrupts.close();
   }
+}
+
+async function printNewRun(run: RunReport, { json }: JobRunFlags, { console }: ServicesSession): Promise<void> {
+  const job = workloadName(run.jobId);
+  if (run.state === 'skipped') console.printMessage(`mesoctl: ${job} was skipped: ${run.message}`);
+  if (run.queued !== undefined && canNeverStart(run.queued))
+    console.printMessage(`mesoctl: warning: ${job} ${describeWaitReason(run.queued)}. It stays queued`);
+  await console.print(`${json ? JSON.stringify(jobRunToJson(run)) : run.id}\n`);
 }
 
 async function fetchRun(id: string, session: ServicesSession): Promise<RunReport> {

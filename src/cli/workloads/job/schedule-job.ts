@@ -17,9 +17,12 @@ import { applyDocuments, documentOfFlags, printChanges, printWarnings } from '..
 import { parseDurationFlag } from '../app/container-request.js';
 import { resolveMachineNames } from '../launch/request/machine-names.js';
 import { type BatchFlags, parseBatchFlags, rejectJobList } from './batch-request.js';
+import { submitWithEnvironment } from './exported-environment.js';
 import { parseJobName } from './job-name.js';
-import { type JobInput, newJobDocument, withJobFlags } from './job-request.js';
+import { type JobInput, newJobDocument, withEnvironmentFile, withJobFlags } from './job-request.js';
+import { requireFeature } from './require-feature.js';
 import { fetchJob } from './resolve-job.js';
+import { describeZeroTimeLimit } from './submission-checks.js';
 
 export interface JobScheduleFlags extends ServicesSessionFlags, BatchFlags {
   readonly cron?: string | undefined;
@@ -41,8 +44,9 @@ export function scheduleJob(name: string, input: JobInput, flags: JobScheduleFla
   const settings = parseBatchFlags(flags);
   return withServicesSession(flags, async (session) => {
     const { console, services } = session;
+    for (const warning of describeZeroTimeLimit(input)) console.printMessage(`mesoctl: warning: ${warning}`);
     let wasAbsent = false;
-    const readAndWrite = async () => {
+    const readAndWrite = async (envFile?: string) => {
       const stored = await send(session, (signal) => services.native.job({ name: id }, signal));
       wasAbsent ||= stored === undefined;
       const known = stored && (await fetchJob(id, session));
@@ -53,20 +57,21 @@ export function scheduleJob(name: string, input: JobInput, flags: JobScheduleFla
         });
       const before = (stored?.definition as JobDocument | undefined) ?? newJobDocument(id);
       const where = await resolveMachineNames(input.where, session.cluster.client);
-      const job = { ...withJobFlags(before, { ...input, where }, process.env), ...settings };
+      const job = {
+        ...withEnvironmentFile(withJobFlags(before, { ...input, where }, process.env), envFile),
+        ...settings,
+      };
       setTrigger(job, flags, known !== undefined && isSuspended(known));
       const response = await applyDocuments([documentOfFlags(job)], { if_version: stored?.version ?? null }, session);
-      return { known, response };
+      return { job: id, known, response };
     };
     // Commands that create the same job all succeed, one after the other. A conflict on an existing job is an error.
     const isRetried = (error: unknown) =>
       wasAbsent && error instanceof MesoError && ['exists', 'version-mismatch'].includes(String(error.details.reason));
-    const { known, response } = await retryOnConflict(
-      session.cluster.timeoutMs,
-      `job ${shown}`,
-      readAndWrite,
-      isRetried,
-    );
+    const store = (envFile?: string) =>
+      retryOnConflict(session.cluster.timeoutMs, `job ${shown}`, () => readAndWrite(envFile), isRetried);
+    if (input.exports) await requireFeature('submissions', '--export', session);
+    const { known, response } = await (input.exports ? submitWithEnvironment(session, store) : store());
     printWarnings(response, session);
     printChanges(response.changes, session, { showsSummary: false });
     const report = await fetchJob(id, session);

@@ -25,6 +25,7 @@ import { withinTimeout } from '../../shared/sessions/session.js';
 import type { AppShowFlags } from '../app/show-app.js';
 import { jobRunToJson, jobToJson, runMemberToJson } from './job-json.js';
 import { findRun } from './job-name.js';
+import { printOtherRuns } from './labelled-runs.js';
 import { fetchJob, resolveJobs } from './resolve-job.js';
 
 const RUNS_SHOWN = 10;
@@ -62,18 +63,14 @@ export function showJob(name: string, flags: AppShowFlags & { readonly definitio
   });
 }
 
-/** Fetches a job, or the newest job of a label, with all its runs. `run` is set if `target` is JOB/RUN. Throws NOT_FOUND. */
-export async function fetchJobOf(
-  target: string,
-  session: ServicesSession,
-): Promise<{ readonly report: JobReport; readonly run: string | undefined }> {
-  const { jobs, run } = await resolveJobs(target, session, NON_DESTRUCTIVE);
-  return { report: await fetchJob(jobs[0].spec.id, session), run };
-}
-
-/** Fetches JOB with all its runs, or JOB/RUN with only that run. Throws NOT_FOUND. */
+/**
+ * Fetches JOB with all its runs, or JOB/RUN with only that run. Of a label, it fetches the newest job and names the other
+ * runs on stderr. Throws NOT_FOUND.
+ */
 export async function fetchJobOrRun(target: string, session: ServicesSession): Promise<JobReport> {
-  const { report, run } = await fetchJobOf(target, session);
+  const { jobs, run } = await resolveJobs(target, session, NON_DESTRUCTIVE);
+  const report = await fetchJob(jobs[0].spec.id, session);
+  printOtherRuns(jobs, report, session);
   if (run === undefined) return report;
   const found = findRun(report, run);
   return {

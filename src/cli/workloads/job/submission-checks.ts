@@ -6,7 +6,9 @@ import { text } from 'node:stream/consumers';
 import { MesoError } from '../../../base/error.js';
 import { workloadName } from '../../../base/text/format.js';
 import { sh } from '../../../base/text/shell-word.js';
+import { canNeverStart, describeWaitReason } from '../../../services/api/messages/queue-messages.js';
 import type { JobReport } from '../../../services/api/reports.js';
+import { durationSecondsSchema } from '../../../services/formats/marathon/file-schemas.js';
 import type { JobDocument } from '../../../services/formats/native/document-schema.js';
 import { ENV_FILE_VARIABLE, SUBMIT_DIR_VARIABLE } from '../../../services/spec/job-spec.js';
 import { JOB_LABEL_KEY, labelOfJob } from '../../../wire/job-label.js';
@@ -87,6 +89,22 @@ export function describeDirectoryChange(stored: JobDocument, directory: string):
   if (typeof first !== 'string' || first === directory) return undefined;
   if ((stored.workdir ?? stored.image ?? stored.labels?.[JOB_LABEL_KEY]) !== undefined) return undefined;
   return `this run starts in the current directory, whereas version 0.3.0 used the one from which the job was submitted. If the agents cannot enter that directory, add --sandbox. Otherwise add ${sh`--workdir ${first}`}`;
+}
+
+/** Returns a warning for each of the jobs whose newest run can never start, because a corrected run does not replace it. */
+export function describeStuckRuns(jobs: readonly JobReport[]): readonly string[] {
+  return jobs.flatMap(({ runs: [run] }) =>
+    run?.queued !== undefined && canNeverStart(run.queued)
+      ? `the earlier run ${run.id} stays queued: it ${describeWaitReason(run.queued)}. To remove it: ${sh`mesoctl job stop ${run.id}`}`
+      : [],
+  );
+}
+
+/** Returns a warning about a time limit of zero, which means no limit in Slurm. */
+export function describeZeroTimeLimit({ killAfter }: JobInput): readonly string[] {
+  return killAfter !== undefined && durationSecondsSchema.safeParse(killAfter).data === 0
+    ? ['--kill-after 0 kills a run as soon as it starts. For no time limit, omit the flag']
+    : [];
 }
 
 /** Returns warnings about a command that relies on sbatch's behaviour. `hasOwnPath` is false if it gets the default PATH. */

@@ -6,6 +6,7 @@ import { DESTRUCTIVE } from '../../../views/operations/deleted-names.js';
 import { replaceControlChars } from '../../../views/text/width.js';
 import type * as api from '../../../wire/gen/mesoctl-api.js';
 import { isTerminal } from '../../../wire/task-state.js';
+import { joinFailures } from '../../shared/errors/join-failures.js';
 import type { EntityReferenceArg } from '../../shared/input/references.js';
 import { openListView } from '../../shared/list/rows.js';
 import { TASK_ENTITY_TYPE } from '../../shared/sessions/entity-types.js';
@@ -34,9 +35,6 @@ export interface KillRequest {
   readonly filter: string | undefined;
   readonly framework: string | undefined;
 }
-
-/** Maximum number of errors to print. Piping in a table, or another cluster's IDs, fails on every line. */
-const MAX_REPORTED_ERRORS = 10;
 
 /**
  * Returns the distinct targets in the given order. Rejects if any reference does not match exactly one task, so nothing
@@ -110,18 +108,4 @@ async function findFitting(filter: string, session: ClusterSession): Promise<rea
     .window(0, Number.POSITIVE_INFINITY)
     .filter(({ task }) => !isTerminal(task.state) && task.place !== 'COMPLETED')
     .map(({ task, hostname, frameworkName }) => ({ key: formatTaskKey(task), task, hostname, frameworkName }));
-}
-
-/** Merges failures into one error with the code of the first, removing duplicate messages. */
-export function joinFailures(failures: readonly unknown[]): unknown {
-  const [first, ...others] = failures;
-  if (others.length === 0 || !(first instanceof MesoError)) return first;
-  const errors = failures.filter((failure): failure is MesoError => failure instanceof MesoError);
-  const messages = [...new Set(errors.map(({ message }) => message))];
-  const reported = messages.slice(0, MAX_REPORTED_ERRORS);
-  if (messages.length > MAX_REPORTED_ERRORS) reported.push(`and ${messages.length - MAX_REPORTED_ERRORS} more`);
-  return new MesoError(first.code, reported.join('\n'), {
-    details: { failures: errors.map(({ code, message, details }) => ({ code, message, details })) },
-    suggestions: [...new Set(errors.flatMap(({ suggestions }) => suggestions))].slice(0, 2),
-  });
 }

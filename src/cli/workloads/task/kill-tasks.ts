@@ -19,6 +19,7 @@ import { taskOwner } from '../../../views/fields/entities/task-owner.js';
 import { taskCauseLabel } from '../../../views/fields/health/health.js';
 import { replaceControlChars } from '../../../views/text/width.js';
 import { isTerminalOrCompleted } from '../../../wire/task-state.js';
+import { joinFailures } from '../../shared/errors/join-failures.js';
 import { type ConfirmOptions, confirm } from '../../shared/input/confirm.js';
 import { InterruptSignalListener } from '../../shared/input/interrupts.js';
 import { formatReconnectNotice } from '../../shared/list/follow.js';
@@ -28,14 +29,7 @@ import { type ClusterSession, responseTimeoutError, withinTimeout } from '../../
 import { type TaskTermination, TaskTerminationTracker } from '../../shared/tasks/termination-tracker.js';
 import { checkTaskLiveness } from '../../shared/tasks/wait-for-termination.js';
 import { tearDownDetachedFrameworks } from './detached-frameworks.js';
-import {
-  describeTarget,
-  findKillTargets,
-  joinFailures,
-  type KillRequest,
-  type KillTarget,
-  stopAppCommand,
-} from './kill-targets.js';
+import { describeTarget, findKillTargets, type KillRequest, type KillTarget, stopAppCommand } from './kill-targets.js';
 
 export interface KillOptions extends ConfirmOptions, KillRequest {
   readonly dryRun: boolean;
