@@ -3,12 +3,12 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { execa } from 'execa';
-import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
+import { afterAll, afterEach, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { withDevCluster } from '../clients/dev-cluster.js';
 import { TEST_CACHE } from '../harness/conda.js';
 import { isLong } from '../harness/long.js';
 import { projectRoot } from '../harness/process.mjs';
-import { EngineCluster, MEMBER, VIEWER } from './engine-cluster.js';
+import { EngineCluster, MEMBER, TEAM, VIEWER } from './engine-cluster.js';
 import { install } from './install-dask.js';
 
 const TIMEOUT_MS = 600_000;
@@ -34,13 +34,17 @@ describe('a Dask cluster', { timeout: TIMEOUT_MS }, () => {
   let cluster: EngineCluster;
   beforeAll(async () => {
     cluster = new EngineCluster();
-    await cluster.start();
+    await cluster.start([], ['--agent-ping-timeout', '4secs']);
   }, TIMEOUT_MS);
   afterAll(() => cluster?.stop());
+  // A failed test must not fail the next ones.
+  afterEach(deleteJobs, TIMEOUT_MS);
 
   function start(name: string, keys: object = {}) {
     const settings = JSON.stringify({ python: cluster.cached(workerPython), ...keys });
-    const program = execa(python, [CASES, name, settings], { env: cluster.envOf(), extendEnv: false });
+    const agents = cluster.agents.map((agent) => cluster.network.ipOf(agent));
+    const hosts = JSON.stringify({ agents, client: cluster.clientIp, shared: cluster.sharedDir });
+    const program = execa(python, [CASES, name, settings, hosts], { env: cluster.envOf(), extendEnv: false });
     onTestFinished(() => void program.kill('SIGINT'));
     return program;
   }
@@ -56,6 +60,11 @@ describe('a Dask cluster', { timeout: TIMEOUT_MS }, () => {
   async function sessionJobs(): Promise<string[]> {
     const { items } = await cluster.get<{ items: { name: string }[] }>('jobs');
     return items.map(({ name }) => name).filter((name) => name !== 'urgent');
+  }
+
+  async function deleteJobs(): Promise<void> {
+    const jobs = await sessionJobs();
+    if (jobs.length > 0) await cluster.output('admin', 'job', 'delete', ...jobs, '--yes');
   }
 
   async function expectNothingLeft(): Promise<void> {
@@ -109,6 +118,64 @@ describe('a Dask cluster', { timeout: TIMEOUT_MS }, () => {
   test('reports invalid settings, a missing image and the stderr of a worker that cannot start', async () => {
     await start('cannot_start');
     await expectNothingLeft();
+  });
+
+  test('links to the dashboard, tolerates clock skew, and translates the arguments of dask-jobqueue', async () => {
+    await start('settings');
+  });
+
+  test("keeps its workers beside an ordinary array, within the role's maximum priority", async () => {
+    const setMaximum = (value: string) => cluster.output('admin', 'quota', 'set', TEAM, '--max-priority', value);
+    onTestFinished(async () => void (await setMaximum('none')));
+    await serve(start('priority'), { 'lower the maximum': () => setMaximum('30') });
+    await expectNothingLeft();
+  });
+
+  const awaitExpiry = () => cluster.until('the lease expires', async () => (await sessionJobs()).length === 0);
+
+  test('recovers from an expired lease, but not from a deletion', async () => {
+    const program = start('expired_lease');
+    await serve(program, { 'await expiry': awaitExpiry, delete: deleteJobs });
+    expect((await program).stderr).toMatch(/The lease of job \S+ expired/);
+    await expectNothingLeft();
+  });
+
+  test('leaves a job alone that has taken its name after the lease expired', async () => {
+    await serve(start('taken_name'), {
+      'await expiry, and take the name': async () => {
+        await awaitExpiry();
+        await cluster.output(MEMBER, 'job', 'run', 'session', '--detach', '--', 'sleep', '600');
+      },
+    });
+    expect(await cluster.activeRuns()).toMatchObject([{ job: 'session' }]);
+    await deleteJobs();
+    await expectNothingLeft();
+  });
+
+  test('replaces one stopped run, and fails if the whole job is stopped', async () => {
+    await serve(start('stopped'), { stop: () => cluster.output('admin', 'job', 'stop', 'session', '--yes') });
+    await expectNothingLeft();
+  });
+
+  test('avoids an agent on which workers cannot start, and keeps retrying while a worker is connected', async () => {
+    expect(await serveWarning('bad_agent')).toMatch(/could not start on \S+: .*\n {2}no Dask here/);
+    await expectNothingLeft();
+  });
+
+  test('replaces a connected and a starting worker when their agent is unreachable', async () => {
+    const [agent = ''] = cluster.agents;
+    const program = start('unreachable');
+    await serve(program, {
+      cut: () => {
+        cluster.network.cut(agent, 'both');
+        onTestFinished(async () => {
+          cluster.network.heal(agent, 'both');
+          await cluster.until('the agent returns', async () => (await cluster.activeAgents()) === 2);
+          await expectNothingLeft();
+        }, TIMEOUT_MS);
+      },
+    });
+    expect((await program).stderr.match(/Replacing a Dask worker: .* is unreachable/g)).toHaveLength(2);
   });
 
   test('hides its key from a viewer, survives a master outage, and ends after its client is killed', async () => {

@@ -1,17 +1,28 @@
-"""The programs of dask.test.ts. The arguments are a function's name, and the cluster's settings as JSON."""
+"""The programs of dask.test.ts. The arguments are a function's name, and SETTINGS and HOSTS as JSON."""
 
 import asyncio
+import ctypes
 import json
+import locale
 import os
 import select
 import socket
+import subprocess
 import sys
+import threading
 import time
 from collections.abc import Callable
 from contextlib import suppress
-from itertools import product
+from datetime import datetime
+from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from itertools import count, pairwise, product
+from pathlib import Path
+from tempfile import NamedTemporaryFile
 from typing import Any
 from unittest import TestCase
+from unittest.mock import patch
+from urllib.parse import urlsplit
+from urllib.request import urlopen
 
 import dask.config
 from dask.bag.core import from_sequence
@@ -23,6 +34,8 @@ from distributed.security import Security
 import mesoctl
 
 SETTINGS: dict[str, Any] = json.loads(sys.argv[2])
+HOSTS: dict[str, Any] = json.loads(sys.argv[3])
+"""The addresses of the `client` and the `agents`, and the `shared` directory."""
 TIMEOUT = 240
 check = TestCase()
 
@@ -31,6 +44,13 @@ def request(action: str) -> None:
     """Have the test carry out an action, and wait until it has."""
     print(action, flush=True)
     input()
+
+
+def request_holding_gil(action: str) -> None:
+    """Like `request`, but no other thread runs meanwhile, as during a long call into C."""
+    libc = ctypes.PyDLL(None)
+    print(action, flush=True)
+    libc.read(0, ctypes.create_string_buffer(1), 1)
 
 
 def until(condition: Callable[[], object]) -> None:
@@ -45,10 +65,26 @@ def runs(cluster: MesoctlCluster, *states: str) -> set[str]:
         return {run["id"] for run in client.runs(cluster.name) if run["state"] in states}
 
 
+def occupy(host: str, cpus: int) -> mesoctl.Run:
+    """Keep the workers off that many CPUs of an agent. Delete the job `other` to free them."""
+    run = mesoctl.connect().run({"name": "other", "cmd": "sleep 600", "cpus": cpus, "where": {"hostname": host}})
+    until(lambda: run.report()["state"] == "running")
+    return run
+
+
+def worker_hosts(client: Client) -> list[str]:
+    return [worker["host"] for worker in client.scheduler_info()["workers"].values()]
+
+
 def hold(value: int) -> int:
     Queue("started").put(value)
     Event("release").wait()
     return value
+
+
+def encodings() -> tuple[str, ...]:
+    child = subprocess.check_output(["locale", "charmap"], text=True).strip()
+    return sys.getfilesystemencoding(), locale.getencoding(), child
 
 
 def shuffle() -> None:
@@ -61,6 +97,8 @@ def shuffle() -> None:
         check.assertEqual({(worker["nthreads"], worker["memory_limit"]) for worker in workers}, {(2, 1536 << 20)})
         check.assertEqual(set(client.run(lambda: os.getenv("ENGINE_IMAGE")).values()), {SETTINGS.get("image")})
         check.assertEqual(len(set(client.run(lambda: hash("key")).values())), 1)
+        # Tasks have no LANG. Python then chooses a UTF-8 locale, also for its child processes.
+        check.assertEqual(set(client.run(encodings).values()), {("utf-8", "UTF-8", "UTF-8")})
         check.assertEqual(len(cluster.get_logs(cluster=False, scheduler=False)), 2)
         cluster.adapt(minimum=2)
         Event("release").set()
@@ -173,6 +211,138 @@ def bounds() -> None:
         check.assertEqual(scheduler.http_server.address, "127.0.0.1")
         request("await warning")
         check.assertEqual(len(runs(cluster, "waiting")), 50)
+
+
+def settings() -> None:
+    check.assertRaisesRegex(mesoctl.InvalidError, "cores=.* Use cpus=", MesoctlCluster, cores=1)
+    with MesoctlCluster(**SETTINGS) as cluster, NamedTemporaryFile("w") as file:
+        with urlopen(urlsplit(cluster.dashboard_link)._replace(path="/health").geturl(), timeout=TIMEOUT) as response:
+            check.assertEqual(response.read(), b"ok")
+        # An agent whose clock is an hour behind accepts the certificate.
+        print(cluster.security.tls_worker_cert, file=file, flush=True)
+        verify = ["openssl", "verify", "-attime", str(int(time.time()) - 3600), "-CAfile", file.name, file.name]
+        subprocess.run(verify, check=True, stdout=sys.stderr)
+
+
+def priority() -> None:
+    api = mesoctl.connect().api
+
+    def priorities(cluster: MesoctlCluster, state: str) -> set[object]:
+        until(lambda: runs(cluster, state))
+        return {api.get_run(run)["definition"].get("priority") for run in runs(cluster, state)}
+
+    with MesoctlCluster(2, cpus=2, **SETTINGS) as cluster, Client(cluster) as client:
+        client.wait_for_workers(2, TIMEOUT)
+        data = client.scatter(-7)
+        array = mesoctl.connect().run({"name": "other", "cmd": "true", "array": "1-4", "cpus": 1, "wait": "10s"})
+        check.assertRaises(mesoctl.VerdictError, array.wait, TIMEOUT)
+        check.assertEqual(array.report()["state"], "missed")
+        api.delete_job("other")
+        check.assertEqual(client.submit(abs, data).result(TIMEOUT), 7)
+        check.assertEqual(priorities(cluster, "running"), {50})
+        request("lower the maximum")
+        cluster.scale(3)
+        check.assertEqual(priorities(cluster, "waiting"), {30})
+    with MesoctlCluster(1, cpus=64, priority=5, **SETTINGS) as cluster:
+        check.assertEqual(priorities(cluster, "waiting"), {5})
+
+
+def client_with_short_leases() -> mesoctl.Client:
+    client = mesoctl.connect()
+    apply: Any = client.apply
+    patch.object(client, "apply", lambda job, **options: apply(job, **options | {"lease": "8s"})).start()
+    return client
+
+
+def expired_lease() -> None:
+    with MesoctlCluster(1, client=client_with_short_leases(), **SETTINGS) as cluster, Client(cluster) as client:
+        finished = client.submit(abs, -1)
+        finished.result(TIMEOUT)
+        request_holding_gil("await expiry")
+        check.assertEqual(client.submit(abs, -2).result(TIMEOUT), 2)
+        check.assertEqual(client.submit(str, finished).result(TIMEOUT), "1")
+        # The record of that expiry does not excuse a later deletion.
+        request("delete")
+        check.assertRaisesRegex(mesoctl.NotFoundError, "was deleted", cluster.wait_for_workers, 2, TIMEOUT)
+        check.assertRaises(mesoctl.NotFoundError, mesoctl.connect().api.get_job, cluster.name)
+
+
+def taken_name() -> None:
+    with MesoctlCluster(name="session", client=client_with_short_leases(), **SETTINGS) as cluster:
+        request_holding_gil("await expiry, and take the name")
+        check.assertRaisesRegex(mesoctl.NotFoundError, "lease expired", cluster.wait_for_workers, 1, TIMEOUT)
+
+
+def stopped() -> None:
+    with MesoctlCluster(3, cpus=2, name="session", **SETTINGS) as cluster:
+        cluster.wait_for_workers(2, TIMEOUT)
+        [waiting] = runs(cluster, "waiting")
+        mesoctl.connect().get_run(waiting).stop()
+        until(lambda: runs(cluster, "waiting"))
+        request("stop")
+        check.assertRaisesRegex(mesoctl.MesoctlError, "stopped all runs", cluster.wait_for_workers, 3, TIMEOUT)
+        check.assertEqual(len(runs(cluster, "stopped", "waiting", "starting", "running")), 4)
+
+
+def serve_all_but_second_request(host: str) -> str:
+    """Return a URL whose second download never ends."""
+    numbers = count(1)
+
+    class Handler(BaseHTTPRequestHandler):
+        def do_GET(self) -> None:
+            if next(numbers) == 2:
+                threading.Event().wait()
+            self.send_response(200)
+            self.send_header("Content-Length", "0")
+            self.end_headers()
+
+    server = ThreadingHTTPServer((host, 0), Handler)
+    threading.Thread(target=server.serve_forever, daemon=True).start()
+    return f"http://{host}:{server.server_port}/file"
+
+
+def unreachable() -> None:
+    healthy = HOSTS["agents"][1]
+    occupy(healthy, 2)
+    url = serve_all_but_second_request(HOSTS["client"])
+    with MesoctlCluster(1, fetch=[url], **SETTINGS) as cluster, Client(cluster) as client:
+        result = client.submit(abs, -7)
+        result.result(TIMEOUT)
+        cluster.scale(2)
+        until(lambda: runs(cluster, "starting"))
+        request("cut")
+        mesoctl.connect().api.delete_job("other")
+        until(lambda: worker_hosts(client) == [healthy] * 2)
+        check.assertEqual(client.submit(str, result).result(TIMEOUT), "7")
+
+
+def bad_agent() -> None:
+    bad, good = HOSTS["agents"]
+    python = Path(HOSTS["shared"], "python")
+    refuse = f"! ip -brief address | grep -q ' {bad}/' || {{ echo no Dask here >&2; exit 1; }}"
+    python.write_text(f'#!/bin/sh\n{refuse}\nexec {SETTINGS["python"]} "$@"\n')
+    python.chmod(0o755)
+    occupy(good, 2)
+    with MesoctlCluster(3, cpus=0.5, python=str(python)) as cluster, Client(cluster) as client:
+        until(lambda: len(runs(cluster, "failed")) >= 3 and len(runs(cluster, "waiting")) == 3)
+        request("await warning")
+        mesoctl.connect().api.delete_job("other")
+        cluster.wait_for_workers(3, TIMEOUT)
+        check.assertEqual(worker_hosts(client), [good] * 3)
+
+        # No agent can start another worker now.
+        data, earlier = client.scatter(-7), runs(cluster, "failed")
+        Path(f"{python}.new").write_text("#!/bin/sh\nexit 1\n")
+        Path(f"{python}.new").chmod(0o755)
+        Path(f"{python}.new").replace(python)
+        cluster.scale(4)
+        until(lambda: len(runs(cluster, "failed") - earlier) >= 4)
+        check.assertEqual(client.submit(abs, data).result(TIMEOUT), 7)
+        failed = [
+            run for run in mesoctl.connect().runs(cluster.name) if run["id"] not in earlier and run["state"] == "failed"
+        ]
+        times = sorted(datetime.fromisoformat(run["created_at"]) for run in failed)
+        check.assertGreaterEqual(max(later - time for time, later in pairwise(times)).total_seconds(), 4)
 
 
 def cannot_start() -> None:

@@ -4,7 +4,8 @@ import asyncio
 import getpass
 import itertools
 import pickle
-from collections.abc import Mapping
+from collections.abc import Mapping, Set
+from contextlib import suppress
 from ipaddress import ip_address
 from typing import Any, Unpack
 
@@ -15,14 +16,16 @@ from distributed.deploy.cluster import Cluster
 from distributed.deploy.spec import ProcessInterface, SpecCluster
 from distributed.exceptions import WorkerStartTimeoutError
 from distributed.scheduler import Scheduler
-from distributed.utils import Deadline, get_ip
+from distributed.utils import Deadline, format_dashboard_link, get_ip
 from tornado.ioloop import PeriodicCallback
 
 import mesoctl
 
+from .certificate import create_security
 from .definition import define_job, with_defaults, worker_limits
 from .session import Session
-from .worker import IsolatedSecurity
+
+_EVICTION_SECONDS = 10
 
 
 class MesoctlCluster(SpecCluster):
@@ -55,7 +58,7 @@ class MesoctlCluster(SpecCluster):
         master = client.call({"type": "GET_MASTER"})["get_master"]["master_info"]["address"]["ip"]
         if ip_address(master).is_loopback and "image" not in keys:
             keys.setdefault("user", getpass.getuser())  # The default user may not be able to read sys.prefix.
-        security = IsolatedSecurity.temporary()
+        security, pem = create_security()
         # The dashboard has no authentication.
         options = {"port": 0, "dashboard_address": "127.0.0.1:8787", **(scheduler_options or {}), "security": security}
         if not options["dashboard_address"]:
@@ -66,17 +69,26 @@ class MesoctlCluster(SpecCluster):
         self._numbers = itertools.count()
         workers = {"cls": _Placeholder, "options": worker_options}
         initial = {self._new_worker_name(number): workers for number in range(n_workers)}
-        pem = security.tls_worker_cert + security.tls_worker_key
         self._session = Session(client, define_job(keys, python, worker_options), pem)
         try:
             scheduler = {"cls": MesoctlScheduler, "options": options}
-            super().__init__(initial, scheduler, workers, asynchronous, security=security, name=self._session.job)
+            super().__init__(initial, scheduler, workers, asynchronous, security=security, name=self._session.job.name)
         except BaseException:
             self._session.close()
             raise
 
+    @property
+    def dashboard_link(self) -> str:
+        # Dask assumes that the dashboard listens on the scheduler's address.
+        link: str = super().dashboard_link
+        server = link and self.scheduler and self.scheduler.http_server
+        if not server or ip_address(server.address).is_unspecified:
+            return link
+        return str(format_dashboard_link(unparse_host_port(server.address), server.port))
+
     async def _start(self) -> None:
         self.periodic_callbacks.setdefault("mesoctl", PeriodicCallback(self._report_failure, 500))
+        self.periodic_callbacks.setdefault("mesoctl-evict", PeriodicCallback(self._evict_abandoned_workers, 500))
         await super()._start()
 
     async def _close(self) -> None:
@@ -114,12 +126,25 @@ class MesoctlCluster(SpecCluster):
         if self._session.error and self.scheduler:
             self.scheduler.fail_waiting_tasks(self._session.error)
 
+    async def _evict_abandoned_workers(self) -> None:
+        if self.scheduler:
+            await self.scheduler.evict_workers(self._session.abandoned)
+
 
 class MesoctlScheduler(Scheduler):
     async def remove_worker(self, address: str, *, expected: bool = False, **options: Any) -> Any:
         """Do not blame the tasks of a worker whose grace period ends while it moves its results."""
         is_retiring = address in self.workers and self.workers[address].status == Status.closing_gracefully
         return await super().remove_worker(address, expected=expected or is_retiring, **options)
+
+    async def evict_workers(self, names: Set[str]) -> None:
+        """Remove workers that may be dead, without blaming their tasks. Those that respond first move their results."""
+        addresses = [address for address, worker in self.workers.items() if worker.name in names]
+        if addresses:
+            with suppress(OSError):  # This includes the timeout.
+                await asyncio.wait_for(self.retire_workers(addresses, remove=False), _EVICTION_SECONDS)
+        for address in addresses:
+            await self.remove_worker(address, expected=True, stimulus_id="mesoctl-evict")
 
     def fail_waiting_tasks(self, error: Exception) -> None:
         """Make the futures raise `error`. Closing the scheduler would cancel them without a cause."""

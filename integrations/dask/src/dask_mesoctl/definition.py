@@ -15,6 +15,17 @@ import mesoctl
 from mesoctl.types import JobDocument, RunDocument
 
 _RESERVED_KEYS = {"cmd", "args", "array", "nodes", "schedule", "after"}
+# The arguments of dask-jobqueue's cluster managers, and what replaces them.
+_JOBQUEUE_ADVICE = {
+    "cores": "Use cpus=.",
+    "memory": "Use mem=.",
+    "processes": "Each worker is one process, so use cpus= and n_workers=.",
+    "walltime": "Use timeout=.",
+    "queue": "Use role=.",
+    "account": "Use role=.",
+    "interface": "Pass it in scheduler_options= and worker_options=.",
+    "local_directory": "Pass it in worker_options=.",
+}
 _BOOTSTRAP = "import os, runpy; runpy.run_path(os.environ['MESOS_SANDBOX'] + '/dask-worker.py', run_name='__main__')"
 
 
@@ -22,6 +33,9 @@ def with_defaults(keys: RunDocument) -> RunDocument:
     """Complete the user's keys, and reject those that a worker cannot have."""
     if reserved := sorted(keys.keys() & _RESERVED_KEYS):
         raise mesoctl.InvalidError(f"Cannot start Dask workers with {reserved[0]}=, which only other jobs take.")
+    for key, advice in _JOBQUEUE_ADVICE.items():
+        if key in keys:
+            raise mesoctl.InvalidError(f"Cannot start Dask workers with {key}=, which is dask-jobqueue's. {advice}")
     name = f"dask-{secrets.token_hex(4)}"
     return {"name": name, "cpus": 1, "mem": "1G", "network": "host", "preemptible": True, "grace": "10s", **keys}
 

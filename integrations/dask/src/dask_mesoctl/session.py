@@ -1,19 +1,19 @@
 """Keeps one run for each worker that Dask wants."""
 
-import base64
 import logging
 import threading
 import time
 from collections import deque
-from collections.abc import Iterable
-from contextlib import ExitStack, suppress
+from collections.abc import Iterable, Mapping
+from contextlib import suppress
 from dataclasses import dataclass, field
 from itertools import islice
 
 import mesoctl
 from mesoctl.types import JobDocument, RunSummary
 
-from .definition import secret_name
+from .failed_starts import FailedStarts
+from .job import TRANSIENT_ERRORS, LeasedJob
 
 _ACTIVE_STATES = ("waiting", "starting", "running")
 _MAX_FAILED_STARTS = 3
@@ -22,12 +22,17 @@ _MAX_WAITING = 50
 _POLL_SECONDS = 1
 _WAIT_WARNING_SECONDS = 5
 _CONNECT_TIMEOUT_SECONDS = 180
+# `mesoctl job stop` sends one request for each run, so the others may still be on their way.
+_STOP_DELAY_SECONDS = 3
 _log = logging.getLogger("dask_mesoctl")
 
 
 @dataclass
 class _Worker:
     run: mesoctl.Run
+    avoided_hosts: frozenset[str]
+    earlier_failures: int
+    """The count of failed starts when the run was submitted."""
     has_connected: bool = False
     state: str = "waiting"
     """Either `connected` or the state of the run."""
@@ -35,29 +40,24 @@ class _Worker:
 
 
 class Session:
-    """A leased job. Its own thread sends all later requests, so an outage of the masters never blocks Dask."""
+    """The runs of a leased job. A thread sends all later requests, so an outage of the masters never blocks Dask."""
 
     def __init__(self, client: mesoctl.Client, job: JobDocument, pem: str) -> None:
         self.error: Exception | None = None
         """Why the session has failed. It then has no workers."""
+        self.abandoned = frozenset[str]()
+        """The workers that have lost their run, but are connected. Each is replaced once Dask has removed it."""
         self._client = client
         self._scheduler = ""
         self._wanted = self._connected = frozenset[str]()
         self._workers: dict[str, _Worker] = {}
-        self._failed_starts = 0
+        self._stopping: set[str] = set()
+        self._failed_starts = FailedStarts()
         self._logged_codes: set[str] = set()
         self._is_closing = False
         self._wake = threading.Event()
-        client.require("leases")
-        # The job comes first, because its lease also covers the secret.
-        self.job = client.apply(job, lease="60s", allow_missing_secrets=True).changes[0]["name"]
-        with ExitStack() as cleanup:
-            cleanup.callback(self._delete_job)
-            cleanup.enter_context(client.keep_alive("job", self.job, on_lost=self._fail))
-            secret = {"name": secret_name(job["name"]), "value": base64.b64encode(pem.encode()).decode()}
-            owner = {"job": self.job, "roles": [client.api.get_job(self.job)["role"]]}
-            client.call({"type": "SET_SECRET", "set_secret": secret | owner})
-            self.thread = threading.Thread(target=self._run, args=[cleanup.pop_all()], name=self.job, daemon=True)
+        self.job = LeasedJob(client, job, pem, on_error=self._fail)
+        self.thread = threading.Thread(target=self._run, name=self.job.name, daemon=True)
         self.thread.start()
 
     def set_wanted(self, scheduler: str, names: Iterable[str]) -> None:
@@ -66,8 +66,10 @@ class Session:
 
     def set_connected(self, names: Iterable[str]) -> None:
         previous, self._connected = self._connected, frozenset(names)
+        # Failures beside a connected worker must not count against the session after that worker has left.
+        if self._connected - previous or (previous and not self._connected):
+            self._failed_starts.count = 0
         for name in self._connected - previous:
-            self._failed_starts = 0
             if worker := self._workers.get(name):
                 worker.has_connected = True
 
@@ -76,79 +78,147 @@ class Session:
         self._is_closing = True
         self._wake.set()
 
-    def _run(self, cleanup: ExitStack) -> None:
-        with cleanup:
-            while not self._is_closing:
-                try:
-                    self._reconcile()
-                except (mesoctl.UnavailableError, mesoctl.OutcomeUnknownError) as error:
-                    _log.warning("Cannot update the workers of %s, and will retry: %s", self.job, error)
-                except Exception as error:
-                    self._fail(error)
-                self._wake.wait(_POLL_SECONDS)
-                self._wake.clear()
+    def _run(self) -> None:
+        while not self._is_closing:
+            try:
+                self._poll()
+            except TRANSIENT_ERRORS as error:
+                _log.warning("Cannot update the workers of %s, and will retry: %s", self.job.name, error)
+            except Exception as error:
+                self._fail(error)
+            self._wake.wait(_POLL_SECONDS)
+            self._wake.clear()
+        self.job.delete()
+
+    def _poll(self) -> None:
+        if not self.error:
+            self.job.restore()
+        elif not self.job.exists():
+            return
+        try:
+            self._reconcile()
+        except mesoctl.NotFoundError:
+            # The job can vanish between any two requests.
+            if self.error or not self.job.restore():
+                raise
 
     def _reconcile(self) -> None:
-        runs = {run["id"]: run for run in self._client.runs(self.job)}
+        runs = {run["id"]: run for run in self._client.runs(self.job.name)}
+        for worker_name, worker in self._workers.items():
+            if run := runs.get(worker.run.id):
+                is_connected = worker_name in self._connected and run["state"] in _ACTIVE_STATES
+                if (state := "connected" if is_connected else run["state"]) != worker.state:
+                    worker.state, worker.since = state, time.monotonic()
         for name, worker in list(self._workers.items()):
             run = runs.get(worker.run.id)
-            if self.error or name not in self._wanted or not run or not self._check(name, worker, run):
+            if self.error or name not in self._wanted or not run or not self._check(worker, run):
                 del self._workers[name]
+        self._stop_surplus(runs)
+        missing = self._wanted - self._workers.keys()
+        # Dask would reject a replacement while its name is taken.
+        self.abandoned = missing & self._connected
+        self._submit(missing - self.abandoned)
+
+    def _stop_surplus(self, runs: Mapping[str, RunSummary]) -> None:
         # This includes runs whose submission had an unknown outcome.
         surplus = runs.keys() - {worker.run.id for worker in self._workers.values()}
+        self._stopping &= surplus
         # Waiting runs go first, or they would start in the place of the others.
-        for run_id in (one for state in _ACTIVE_STATES for one in surplus if runs[one]["state"] == state):
-            with suppress(mesoctl.NotFoundError, mesoctl.ConflictError):
-                self._client.get_run(run_id).stop()
+        for run_id in [one for state in _ACTIVE_STATES for one in surplus if runs[one]["state"] == state]:
+            if run_id not in self._stopping:  # On an unreachable agent, a run remains active for minutes.
+                with suppress(mesoctl.NotFoundError, mesoctl.ConflictError):
+                    self._client.get_run(run_id).stop()
+                self._stopping.add(run_id)
+
+    def _submit(self, names: Iterable[str]) -> None:
         waiting = sum(worker.state == "waiting" for worker in self._workers.values())
         if not waiting:
             self._logged_codes.clear()
-        for name in islice(self._wanted - self._workers.keys(), max(0, _MAX_WAITING - waiting)):
+        # After the last attempt, the workers that are still starting decide whether the session fails.
+        if self._failed_starts.is_delaying() or (self._has_used_all_attempts() and self._has_starting_workers()):
+            return
+        avoided = self._failed_starts.avoided_hosts()
+        for name in islice(names, max(0, _MAX_WAITING - waiting)):
             if name in self._wanted and not self.error:
                 env = {"MESOCTL_DASK_SCHEDULER": self._scheduler, "MESOCTL_DASK_NAME": name}
-                self._workers[name] = _Worker(self._client.run(self.job, env=env))
+                self._workers[name] = _Worker(self.job.submit(env, avoided), avoided, self._failed_starts.count)
 
-    def _check(self, name: str, worker: _Worker, run: RunSummary) -> bool:
+    def _check(self, worker: _Worker, run: RunSummary) -> bool:
         """Report what has happened to a worker, and return whether it keeps its run. A preempted run waits again."""
-        verdict = run["verdict"]
-        state = "connected" if name in self._connected and run["state"] in _ACTIVE_STATES else run["state"]
-        if state != worker.state:
-            worker.state, worker.since = state, time.monotonic()
-        seconds = time.monotonic() - worker.since
-        if state == "waiting" and seconds > _WAIT_WARNING_SECONDS and verdict["code"] not in self._logged_codes:
-            self._logged_codes.add(verdict["code"])
-            _log.warning("A Dask worker is waiting: %s", verdict["message"])
-        if state == "running" and seconds > _CONNECT_TIMEOUT_SECONDS:
-            cause = f"Run {run['id']} had no connection to {self._scheduler} for {_CONNECT_TIMEOUT_SECONDS} seconds."
-        elif run["state"] in _ACTIVE_STATES:
-            return True
-        else:
-            cause = verdict["message"]
-        if not worker.has_connected:
-            self._failed_starts += 1
-        if self._failed_starts >= _MAX_FAILED_STARTS:
-            message = f"{_MAX_FAILED_STARTS} consecutive Dask workers could not start: {cause}{self._stderr_of(worker)}"
-            self._fail(mesoctl.MesoctlError(message, code="LAUNCH_FAILED", details={"verdict": verdict}))
-        elif state != "succeeded":
+        verdict, seconds = run["verdict"], time.monotonic() - worker.since
+        if verdict["code"] == "agent-unreachable":
+            _log.warning("Replacing a Dask worker: %s", verdict["message"])
+            return False
+        match worker.state:
+            case "waiting":
+                return self._check_waiting(worker, run, seconds)
+            case "running" if seconds > _CONNECT_TIMEOUT_SECONDS:
+                cause = (
+                    f"Run {run['id']} had no connection to {self._scheduler} for {_CONNECT_TIMEOUT_SECONDS} seconds."
+                )
+            case "starting" | "running" | "connected":
+                return True
+            case "stopped" if seconds < _STOP_DELAY_SECONDS:
+                return True
+            case "stopped" if all(_was_stopped_by_user(other.run) for other in self._workers.values()):
+                message = f"A user has stopped all runs of job {self.job.name}. Create a new MesoctlCluster."
+                self._fail(mesoctl.MesoctlError(message, code="TASK_FAILED", details={"verdict": verdict}))
+                return False
+            case _:
+                cause = verdict["message"]
+        if not worker.has_connected and worker.state != "stopped":
+            self._on_failed_start(worker, run, cause)
+        elif worker.state != "succeeded":
             _log.warning("Replacing a Dask worker: %s", cause)
         return False
 
-    def _stderr_of(self, worker: _Worker) -> str:
+    def _check_waiting(self, worker: _Worker, run: RunSummary, seconds: float) -> bool:
+        verdict = run["verdict"]
+        if worker.avoided_hosts and verdict["code"] == "unplaced":
+            self._failed_starts.forget_hosts()  # No other agent can run a worker.
+        if worker.avoided_hosts - self._failed_starts.avoided_hosts():
+            return False
+        if seconds > _WAIT_WARNING_SECONDS and verdict["code"] not in self._logged_codes:
+            self._logged_codes.add(verdict["code"])
+            _log.warning("A Dask worker is waiting: %s", verdict["message"])
+        return True
+
+    def _on_failed_start(self, worker: _Worker, run: RunSummary, cause: str) -> None:
+        tasks = list(worker.run.tasks())
+        host = tasks[-1].get("host") if tasks else None
+        cause += self._stderr_of(tasks[-1]["id"]) if tasks else ""
+        self._failed_starts.record(
+            is_new_attempt=not tasks or worker.earlier_failures == self._failed_starts.count,
+            host=host if host and self.job.can_avoid_hosts() else None,
+        )
+        worker.state = "failed"  # After the connection timeout, its run is still active.
+        if self._has_used_all_attempts() and not self._has_starting_workers():
+            message = f"{_MAX_FAILED_STARTS} consecutive Dask workers could not start: {cause}"
+            self._fail(mesoctl.MesoctlError(message, code="LAUNCH_FAILED", details={"verdict": run["verdict"]}))
+        else:
+            _log.warning("Replacing a Dask worker that could not start%s: %s", f" on {host}" if host else "", cause)
+
+    def _has_used_all_attempts(self) -> bool:
+        return self._failed_starts.count >= _MAX_FAILED_STARTS and not self._connected
+
+    def _has_starting_workers(self) -> bool:
+        return any(worker.state in ("starting", "running") for worker in self._workers.values())
+
+    def _stderr_of(self, task: str) -> str:
         """Return the last lines, each after a line break. A task that never started has none."""
         chunks: deque[bytes] = deque(maxlen=2)
         with suppress(mesoctl.MesoctlError):
-            for task in list(worker.run.tasks())[-1:]:
-                chunks.extend(self._client.log(task["id"], "stderr"))
+            chunks.extend(self._client.log(task, "stderr"))
         return "".join(f"\n  {line}" for line in b"".join(chunks).decode(errors="replace").splitlines()[-20:])
 
     def _fail(self, error: Exception) -> None:
         if not self.error:
             self.error = error
-            _log.error("Dask cluster %s has failed: %s", self.job, error)
+            _log.error("Dask cluster %s has failed: %s", self.job.name, error)
 
-    def _delete_job(self) -> None:
-        try:
-            with suppress(mesoctl.NotFoundError):
-                self._client.api.delete_job(self.job)
-        except mesoctl.MesoctlError as error:
-            _log.warning("Cannot delete job %s, which remains until its lease expires: %s", self.job, error)
+
+def _was_stopped_by_user(run: mesoctl.Run) -> bool:
+    """Also true during the grace period. If other jobs depend on a job, the expiry of its lease only stops its runs."""
+    report = run.report()
+    is_stopped = report["state"] == "stopped" or any(task["state"] == "stopping" for task in report["tasks"])
+    return is_stopped and not report.get("lease_expired")
