@@ -32,7 +32,7 @@ export async function reportLeftWork(
       printMessage(formatWorkList(`This work of ${account} continues:`, work));
       const stop = session
         ? sh`mesoctl job stop --account ${account} --all`
-        : `mesoctl task kill ${other.launched.map(({ task_id }) => sh`${task_id.value}`).join(' ')}`;
+        : ['mesoctl task kill', ...other.launched.map(({ task_id }) => sh`${task_id.value}`)].join(' ');
       printMessage(`To stop it: ${stop}`);
     }
     const changed = session ? await listChangedBy(account, session) : [];

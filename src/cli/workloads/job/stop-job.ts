@@ -83,9 +83,10 @@ export function stopJob(target: string | undefined, flags: JobStopFlags): Promis
     const status = await killLaunchedTasks(included.launched, !flags.detach, session.cluster);
     const left = all ? [] : describeOtherWork(other);
     if (left.length > 0) {
-      const owner = account === undefined ? '--mine' : sh`--account ${account}`;
+      const stop =
+        account === undefined ? 'mesoctl job stop --mine --all' : sh`mesoctl job stop --account ${account} --all`;
       console.printMessage(formatWorkList('This work continues:', left));
-      console.printMessage(`To stop it too: mesoctl job stop ${owner} --all`);
+      console.printMessage(`To stop it too: ${stop}`);
     }
     if (flags.json) await console.print(`${JSON.stringify(after.map(jobRunToJson))}\n`);
     return status;
