@@ -167,7 +167,7 @@ def test_warns_of_output_that_rotation_has_deleted(server, client):
 
 
 def test_logs_says_once_why_a_run_has_not_started(server, client, caplog, monkeypatch):
-    monkeypatch.setattr("mesoctl.client._PLACEMENT_WARNING_SECONDS", 0)
+    monkeypatch.setattr("mesoctl.handles._PLACEMENT_WARNING_SECONDS", 0)
     waiting = report("pending", state="waiting", tasks=[])
     server.script("runs/r", *[waiting] * 6, report("failed", state="failed", tasks=[]))
     assert list(client.get_run("r").logs()) == []

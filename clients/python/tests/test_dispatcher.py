@@ -79,9 +79,9 @@ def test_a_request_that_outlasts_the_workers_is_repeated(dispatcher):
 
 
 def test_a_deleted_job_is_not_created_again():
-    client = Mock()
-    run = PoolRun(client, {}, has_lease=True)
-    run.current.report.side_effect = NotFoundError("The run does not exist.")
-    with pytest.raises(NotFoundError):
-        run.replace()
-    client.run.assert_called_once()
+    with patch("mesoctl.pool.run.submit_run") as submit_run, patch("mesoctl.pool.run.Lease"):
+        run = PoolRun(Mock(), {}, has_lease=True)
+        run.current.report.side_effect = NotFoundError("The run does not exist.")
+        with pytest.raises(NotFoundError):
+            run.replace()
+    submit_run.assert_called_once()

@@ -102,10 +102,10 @@ def test_a_large_argument_travels_again_only_if_it_has_changed_or_was_dropped():
 def test_tasks_exit_by_themselves_only_in_a_cluster_without_leases(client, server, tmp_path, has_leases):
     server.script("info", {"features": ["pools", "leases"] if has_leases else ["pools"]})
     server.script("runs", {"name": "r"})
-    with patch("mesoctl.pool.Dispatcher"), patch.object(client, "keep_alive") as keep_alive:
+    with patch("mesoctl.pool.Dispatcher"), patch("mesoctl.pool.run.Lease") as lease:
         client.pool(image="python")
     body = server.received("runs")[0].body
-    assert ("lease" in body, keep_alive.called) == (has_leases, has_leases)
+    assert ("lease" in body, lease.called) == (has_leases, has_leases)
     # Without sleeping, the idle timer ends at once. Waiting for a signal ends the program too.
     hurry = "import os, signal, time; time.sleep = int; signal.pause = exit; os.environ['MESOS_SANDBOX'] = "
     output = python("-c", hurry + repr(str(tmp_path)) + body["document"]["args"][1])

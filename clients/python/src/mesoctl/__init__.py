@@ -1,7 +1,7 @@
 """Run apps, jobs, frameworks and Python functions on a mesoctl cluster. Start with `connect`."""
 
 from . import mesos, types
-from .client import Change, Client, EventStream, Reset, Run, connect
+from .client import Client, connect
 from .errors import (
     ConflictError,
     DeniedError,
@@ -27,8 +27,18 @@ from .events import (
     Subscribed,
     Update,
 )
-from .executor_driver import Executor, ExecutorEvent, Kill, Launch, SchedulerMessage, Task, executor
+from .executor_driver import (
+    Executor,
+    ExecutorEvent,
+    ExecutorSubscription,
+    Kill,
+    Launch,
+    SchedulerMessage,
+    Task,
+    executor,
+)
 from .generated import VERSION
+from .handles import Change, EventStream, Reset, Run
 from .lease import Lease
 from .offers import Allocation, Needs, RemainingResources, command_task, executor_info, executor_task
 from .pool import Pool

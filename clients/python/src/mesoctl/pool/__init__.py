@@ -6,17 +6,16 @@ from collections.abc import Callable, Iterable, Iterator
 from concurrent.futures import Executor, Future
 from itertools import islice
 from types import ModuleType
-from typing import TYPE_CHECKING, Any, SupportsIndex
+from typing import Any, SupportsIndex
 
 from .. import types
 from ..connection import Connection, unsupported
 from ..errors import InvalidError
+from ..generated.api import Api
+from ..handles import Run
 from .dispatcher import Call, Dispatcher
 from .launch import define_job, pack_worker
 from .run import PoolRun
-
-if TYPE_CHECKING:
-    from ..client import Client, Run
 
 _MAX_WORKERS = 256
 
@@ -26,7 +25,6 @@ class Pool(Executor):
 
     def __init__(
         self,
-        client: Client,
         connection: Connection,
         *,
         workers: int,
@@ -41,14 +39,14 @@ class Pool(Executor):
         if not isinstance(workers, SupportsIndex) or not 1 <= workers <= _MAX_WORKERS:
             raise InvalidError(f"Cannot start {workers!r} workers. Pass an integer from 1 to {_MAX_WORKERS}.")
         setup = pack_worker(modules, None if "image" in keys else keys.get("workdir"))
-        info = client.api.get_info()
+        info = Api(connection.request).get_info()
         if "pools" not in info["features"]:
             raise unsupported("pools", info["release"])
         has_lease = "leases" in info["features"]
         job, command = define_job(connection, workers, python, keys, has_lease=has_lease)
         self.workers = workers
         """The requested number of workers."""
-        self._run = PoolRun(client, job, has_lease=has_lease)
+        self._run = PoolRun(connection, job, has_lease=has_lease)
         self._dispatcher = Dispatcher(connection, self._run, workers, command, setup)
         weakref.finalize(self, self._dispatcher.close).atexit = False
 
