@@ -331,6 +331,10 @@ class ServicesHttpServer {
   }
 }
 
+const LOGS_PATH = `${NATIVE_API_PATH}/logs/`;
+const FRAMEWORK_LOGS_ADVICE =
+  'To read the output of its own tasks and executors, run `mesoctl task logs TASK` with the same token';
+
 /** Checks that the caller's level permits the request's method. If not, sends 403 and returns false. */
 async function admit(request: ApiRequest, base: string, path: string): Promise<boolean> {
   const { exchange, method, permissions } = request;
@@ -344,7 +348,9 @@ async function admit(request: ApiRequest, base: string, path: string): Promise<b
   // Read the body for the audit line, because a create request has its id only there.
   const read = isChange ? await request.readJson() : undefined;
   if (read !== undefined && !isErrorReply(read)) audit(read.value);
-  exchange.sendMessage(403, whyNot);
+  // The level `framework` may read the sandboxes of its own tasks, but only from their agents.
+  const isLogOfFramework = permissions.caller.level === 'framework' && `${base}/${path}`.startsWith(LOGS_PATH);
+  exchange.sendMessage(403, isLogOfFramework ? `${whyNot}. ${FRAMEWORK_LOGS_ADVICE}` : whyNot);
   return false;
 }
 

@@ -162,6 +162,13 @@ it('refuses an account of level framework everywhere', async () => {
   expect(await as('spark')('POST', '/v2/apps', { id: '/x', cmd: 'true' })).toBe(403);
 });
 
+it('tells an account of level framework which command reads the output of its own tasks', async () => {
+  const { open } = await start();
+  const [log, apps] = [await open('spark', '/mesoctl/v2/logs/t1'), await open('spark', '/mesoctl/v2/apps')];
+  expect([log.status, await log.text()]).toEqual([403, expect.stringContaining('mesoctl task logs TASK')]);
+  expect(await apps.text()).not.toContain('task logs');
+});
+
 describe.each(['/v2/events', '/mesoctl/v1/events', '/mesoctl/v1/names', '/mesoctl/v1/routes?watch'])(
   'the stream %s',
   (path) => {
