@@ -2,6 +2,7 @@
 import { randomUUID } from 'node:crypto';
 import { getErrorMessage, MesoError } from '../base/error.js';
 import { isRejection, type Rejection } from '../base/rejection.js';
+import { deferred } from '../base/system/deferred.js';
 import { pause } from '../base/system/pause.js';
 import { parseDuration } from '../base/text/duration.js';
 import { bearer } from '../client/access.js';
@@ -32,15 +33,31 @@ const STATES = [
 type Call = Omit<wire.Call, 'executor_id' | 'framework_id'>;
 type UpdateFields = Pick<mesos.TaskStatus, 'healthy' | 'message'> & { readonly data?: string | Uint8Array | undefined };
 
+/** The contents of the agent's SUBSCRIBED event. */
+export interface ExecutorSubscription extends wire.Event_Subscribed {
+  /** The scheduler's configuration for the executor, `ExecutorInfo.data`, which may be empty. */
+  readonly data: Buffer;
+}
+
+/**
+ * LAUNCH has a task to start. KILL has a task to stop within its `killGraceMs` and then to report as `killed`, and may
+ * arrive twice. MESSAGE has data from the scheduler.
+ */
 export type ExecutorEvent =
   | { readonly type: 'LAUNCH' | 'KILL'; readonly task: ExecutorTask }
-  | { readonly type: 'MESSAGE'; readonly data: Uint8Array };
+  | { readonly type: 'MESSAGE'; readonly data: Buffer };
 
 /** A task of this executor. Updates after a terminal one are ignored. */
 export class ExecutorTask {
   readonly id: string;
   readonly data: Buffer;
   isTerminal = false;
+  /**
+   * The time that the task has to stop after KILL, or undefined if the executor may choose. It comes from the
+   * `kill_policy` of the latest KILL that had one, or else from that of the task. A shutdown limits it to the
+   * executor's grace period.
+   */
+  killGraceMs: number | undefined;
 
   constructor(
     readonly info: mesos.TaskInfo,
@@ -48,6 +65,7 @@ export class ExecutorTask {
   ) {
     this.id = info.task_id.value;
     this.data = Buffer.from(info.data ?? []);
+    this.killGraceMs = graceMsOf(info.kill_policy);
   }
 
   readonly running = (): void => this.update('TASK_RUNNING');
@@ -82,6 +100,8 @@ export class Executor {
   readonly #closed = new AbortController();
   /** Resolves after the last queued call, with the event stream or, if the subscription has failed, undefined. */
   #sending: Promise<HttpResponse | undefined> = Promise.resolve(undefined);
+  #subscription: ExecutorSubscription | undefined;
+  readonly #subscribed = deferred<void>();
   #isEnding = false;
   #failure: Error | undefined;
 
@@ -106,6 +126,16 @@ export class Executor {
     }
   }
 
+  /**
+   * Resolves with what the agent sent at the latest subscription, and waits for the first one. Rejects with the error
+   * of a failed subscription, or with REFUSED if the executor was shut down before it.
+   */
+  async subscription(): Promise<ExecutorSubscription> {
+    await this.#subscribed.promise;
+    if (this.#subscription) return this.#subscription;
+    throw this.#failure ?? new MesoError('REFUSED', 'cannot read the subscription: the executor was shut down first');
+  }
+
   /** Sends data to the scheduler. Delivery is not guaranteed, so results belong in updates. */
   message(data: string | Uint8Array): void {
     this.#send({ type: 'MESSAGE', message: { data: Buffer.from(data) } });
@@ -119,6 +149,7 @@ export class Executor {
     this.#isEnding = true;
     this.#closed.abort();
     this.#agent.destroy();
+    this.#subscribed.resolve();
     this.#wakeup.wake();
   }
 
@@ -188,19 +219,37 @@ export class Executor {
     }
   }
 
-  #receive({ acknowledged, error, kill, launch, launch_group, message, type }: wire.Event): void {
+  #receive({ acknowledged, error, kill, launch, launch_group, message, subscribed, type }: wire.Event): void {
     if (error) throw new MesoError('REFUSED', `the agent closed the subscription: ${error.message}`);
     for (const info of launch ? [launch.task] : (launch_group?.task_group.tasks ?? [])) this.#launch(info);
-    const killed = kill && this.#live.get(kill.task_id.value);
-    if (killed) this.#queue.push({ type: 'KILL', task: killed });
-    if (message) this.#queue.push({ type: 'MESSAGE', data: message.data });
+    if (subscribed) this.#onSubscribed(subscribed);
+    if (kill) this.#kill(kill);
+    if (message) this.#queue.push({ type: 'MESSAGE', data: Buffer.from(message.data) });
     if (acknowledged && this.#unacknowledgedUpdates.delete(acknowledged.uuid.join()))
       this.#unacknowledgedTasks.delete(acknowledged.task_id.value);
-    if (type === 'SHUTDOWN' && !this.#isEnding) {
-      this.#isEnding = true;
-      for (const task of this.#live.values()) this.#queue.push({ type: 'KILL', task });
-    }
+    if (type === 'SHUTDOWN' && !this.#isEnding) this.#shutDown();
     this.#wakeup.wake();
+  }
+
+  #onSubscribed(subscribed: wire.Event_Subscribed): void {
+    this.#subscription = { ...subscribed, data: Buffer.from(subscribed.executor_info.data ?? []) };
+    this.#subscribed.resolve();
+  }
+
+  #kill({ kill_policy, task_id }: wire.Event_Kill): void {
+    const task = this.#live.get(task_id.value);
+    if (task === undefined) return;
+    task.killGraceMs = graceMsOf(kill_policy) ?? task.killGraceMs;
+    this.#queue.push({ type: 'KILL', task });
+  }
+
+  #shutDown(): void {
+    this.#isEnding = true;
+    this.#subscribed.resolve();
+    for (const task of this.#live.values()) {
+      task.killGraceMs = Math.min(task.killGraceMs ?? Number.POSITIVE_INFINITY, this.#settings.graceMs);
+      this.#queue.push({ type: 'KILL', task });
+    }
   }
 
   #launch(info: mesos.TaskInfo): void {
@@ -213,6 +262,10 @@ export class Executor {
     this.#unacknowledgedTasks.set(task.id, { ...info, data: undefined });
     this.#queue.push({ type: 'LAUNCH', task });
   }
+}
+
+function graceMsOf(policy: mesos.KillPolicy | undefined): number | undefined {
+  return policy?.grace_period && Number(policy.grace_period.nanoseconds) / 1e6;
 }
 
 function readSettings(env: NodeJS.ProcessEnv) {

@@ -12,7 +12,7 @@ export type { Verdict } from '../services/records/verdict.js';
 export type { Api, LogPart, RequestOf, ResponseOf } from './api.js';
 export { type Client, type ConnectOptions, connect } from './client.js';
 export { invalidFieldsOf, VerdictError } from './errors.js';
-export { Executor, type ExecutorEvent, type ExecutorTask } from './executor.js';
+export { Executor, type ExecutorEvent, type ExecutorSubscription, type ExecutorTask } from './executor.js';
 export type { Change, LogOptions, Run, WaitOptions } from './handles.js';
 export { type Needs, OfferResources, type Taken } from './offer-resources.js';
 export { commandTask, executorInfo, executorTask, type Offer } from './offers.js';

@@ -12,9 +12,17 @@ export function commandTask(id: string, command: string, { resources }: Taken): 
   return { name: id, task_id: { value: id }, command: { value: command }, resources };
 }
 
-/** Describes a custom executor for `Offer.take`. It runs a shell command, or a program with its arguments. */
-export function executorInfo(id: string, run: string | string[], { cpus = 0.1, mem = 128 } = {}): mesos.ExecutorInfo {
+/**
+ * Describes a custom executor for `Offer.take`. It runs a shell command, or a program with its arguments, by default
+ * with 0.1 CPUs and 128 MB. It reads `data` from `Executor.subscription`.
+ */
+export function executorInfo(
+  id: string,
+  run: string | string[],
+  { cpus = 0.1, data, mem = 128 }: { cpus?: number; mem?: number; data?: string | Uint8Array } = {},
+): mesos.ExecutorInfo {
   return {
+    ...(data !== undefined && { data: Buffer.from(data) }),
     executor_id: { value: id },
     command: typeof run === 'string' ? { value: run } : { shell: false, value: run[0], arguments: run },
     resources: Object.entries({ cpus, mem }).map(([name, value]) => ({ name, type: 'SCALAR', scalar: { value } })),

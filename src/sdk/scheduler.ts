@@ -10,6 +10,7 @@ import type * as mesos from '../wire/gen/mesos.js';
 import type * as scheduler from '../wire/gen/scheduler.js';
 import { isTerminal } from '../wire/task-state.js';
 import { Offer, type OfferDriver } from './offers.js';
+import { PendingKills } from './pending-kills.js';
 import { RunningExecutors } from './running-executors.js';
 import { Wakeup } from './wakeup.js';
 
@@ -23,12 +24,18 @@ interface SchedulerOptions extends SchedulerClientOptions {
 /** A task's id, alone or with its agent. A `TaskInfo` and a `TaskStatus` both qualify. */
 export type TaskReference = string | scheduler.Call_Reconcile_Task;
 
+/** An event of a `Scheduler`. Data from an executor is a `Buffer`, so `String(data)` decodes it as UTF-8. */
 export type DriverEvent =
   | Offer
   | { readonly type: 'INVERSE_OFFER'; readonly inverseOffer: mesos.InverseOffer }
   // `isTerminal` is true if the task has ended or is unknown to the cluster.
-  | { readonly type: 'UPDATE'; readonly status: mesos.TaskStatus; readonly isTerminal: boolean }
-  | Exclude<SchedulerEvent, { type: 'UPDATE' | 'OFFERS' | 'INVERSE_OFFERS' | 'HEARTBEAT' | 'UNKNOWN' }>;
+  | {
+      readonly type: 'UPDATE';
+      readonly status: mesos.TaskStatus & { data?: Buffer | undefined };
+      readonly isTerminal: boolean;
+    }
+  | { readonly type: 'MESSAGE'; readonly message: scheduler.Event_Message & { data: Buffer } }
+  | Exclude<SchedulerEvent, { type: 'UPDATE' | 'MESSAGE' | 'OFFERS' | 'INVERSE_OFFERS' | 'HEARTBEAT' | 'UNKNOWN' }>;
 
 /**
  * Iterates over the events of a framework, through failovers. Requesting the next event acknowledges the previous
@@ -43,7 +50,7 @@ export class Scheduler {
   /** The agents of the tasks that have not ended, by task id. */
   readonly #tasks = new Map<string, mesos.AgentID | undefined>();
   readonly #unreconciled = new Set<string>();
-  readonly #killed = new Set<string>();
+  readonly #kills = new PendingKills();
   /** Idempotent calls that have not succeeded yet. A later call with the same key replaces an earlier one. */
   readonly #unconfirmed = new Map<string, () => Promise<void>>();
   readonly #inFlight = new Set<Promise<unknown>>();
@@ -92,13 +99,20 @@ export class Scheduler {
     return this.#current;
   }
 
-  /** Requests a kill, and repeats it after a failover until the task has ended. */
-  kill(taskId: string): void {
+  /**
+   * Kills a task. Its terminal state arrives as an update. The driver repeats the kill after a failover, and when an
+   * unreachable or lost task runs again. `graceMs` replaces the grace period of the task's `kill_policy`.
+   */
+  kill(taskId: string, { graceMs }: { readonly graceMs?: number | undefined } = {}): void {
     this.#sendLaunchOf(taskId);
-    this.#killed.add(taskId);
-    this.#sendUntilConfirmed(`kill ${taskId}`, () =>
-      this.#client.kill({ value: taskId }, { agentId: this.#tasks.get(taskId) }),
-    );
+    if (!this.#tasks.has(taskId)) {
+      // A new leader may drop the KILL without a response, and nothing else would reconcile this task.
+      this.#unreconciled.add(this.#track(taskId));
+      this.#scheduleRetry();
+    }
+    const policy = graceMs === undefined ? undefined : { grace_period: { nanoseconds: Math.round(graceMs * 1e6) } };
+    this.#kills.add(taskId, policy);
+    this.#sendKill(taskId);
   }
 
   /** Stops offers for `roles`, by default for all. */
@@ -121,8 +135,8 @@ export class Scheduler {
   }
 
   /** Sends data to an executor, at most once. */
-  message(agentId: string, executorId: string, data: Uint8Array): void {
-    this.#watch(this.#client.message({ value: agentId }, { value: executorId }, data));
+  message(agentId: string, executorId: string, data: string | Uint8Array): void {
+    this.#watch(this.#client.message({ value: agentId }, { value: executorId }, Buffer.from(data)));
   }
 
   /**
@@ -131,6 +145,7 @@ export class Scheduler {
   call(call: scheduler.Call): Promise<void> {
     for (const { task_id } of call.kill ? [call.kill] : (call.reconcile?.tasks ?? []))
       this.#sendLaunchOf(task_id.value);
+    this.#forgetKillsOf(call.accept?.operations ?? []);
     return call.update_framework ? this.#client.updateFramework(call.update_framework) : this.#client.call(call);
   }
 
@@ -191,6 +206,13 @@ export class Scheduler {
       if (offer.tasks.some(({ task_id }) => task_id.value === taskId)) offer.accept();
   }
 
+  #sendKill(taskId: string): void {
+    const killPolicy = this.#kills.policyOf(taskId);
+    this.#sendUntilConfirmed(`kill ${taskId}`, () =>
+      this.#client.kill({ value: taskId }, { agentId: this.#tasks.get(taskId), killPolicy }),
+    );
+  }
+
   #finishEvent(): void {
     const event = this.#isClosed ? undefined : this.#current;
     this.#current = undefined;
@@ -246,7 +268,7 @@ export class Scheduler {
         this.#disconnections += 1;
         return [event];
       case 'SUBSCRIBED':
-        for (const id of this.#tasks.keys()) this.#unreconciled.add(id);
+        for (const id of [...this.#tasks.keys(), ...this.#kills.lost]) this.#unreconciled.add(id);
         this.#backOff.reset();
         this.#retry();
         return [event];
@@ -254,20 +276,26 @@ export class Scheduler {
         if (event.failure.agent_id)
           this.#offers.executors.forget(event.failure.agent_id, event.failure.executor_id?.value);
         return [event];
-      case 'UPDATE': {
-        if (this.#awaitsResult(event.status)) return [];
-        const id = this.#track(event.status);
-        const wasReconciled = this.#unreconciled.delete(id);
-        const hasEnded = isTerminal(event.status.state) || event.status.state === 'TASK_UNKNOWN';
-        if (hasEnded) {
-          this.#tasks.delete(id);
-          this.#killed.delete(id);
-        } else if (wasReconciled && this.#killed.has(id)) this.kill(id);
-        return [{ ...event, isTerminal: hasEnded }];
-      }
+      case 'MESSAGE':
+        return [{ ...event, message: { ...event.message, data: Buffer.from(event.message.data) } }];
+      case 'UPDATE':
+        return this.#awaitsResult(event.status) ? [] : this.#receiveUpdate(event.status);
       default:
         return [event];
     }
+  }
+
+  #receiveUpdate(status: mesos.TaskStatus): readonly DriverEvent[] {
+    const wasTracked = this.#tasks.has(status.task_id.value);
+    const id = this.#track(status);
+    const wasUnreconciled = this.#unreconciled.delete(id);
+    const hasEnded = isTerminal(status.state) || status.state === 'TASK_UNKNOWN';
+    if (hasEnded) this.#tasks.delete(id);
+    if (this.#kills.onUpdate(status, wasUnreconciled)) this.#sendKill(id);
+    // This only confirms the loss of a task that was reconciled for its pending kill.
+    if (hasEnded && wasUnreconciled && !wasTracked && status.uuid === undefined) return [];
+    const { data, ...rest } = status;
+    return [{ type: 'UPDATE', status: data ? { ...rest, data: Buffer.from(data) } : rest, isTerminal: hasEnded }];
   }
 
   /**
@@ -291,10 +319,8 @@ export class Scheduler {
 
   #respond({ id }: mesos.Offer, operations: readonly mesos.Offer_Operation[], filters?: mesos.Filters): void {
     const decline = () => this.#sendUntilConfirmed(`decline ${id.value}`, () => this.#client.decline([id], filters));
-    const tasks = operations.flatMap(
-      ({ launch, launch_group }) => launch?.task_infos ?? launch_group?.task_group.tasks ?? [],
-    );
-    const ids = tasks.map((task) => this.#track(task));
+    const ids = launchesOf(operations).map((task) => this.#track(task));
+    this.#forgetKillsOf(operations);
     if (operations.length === 0) decline();
     else
       this.#watch(this.#client.accept([id], operations, filters), () => {
@@ -302,6 +328,14 @@ export class Scheduler {
         decline();
         for (const taskId of ids) if (this.#tasks.has(taskId)) this.#unreconciled.add(taskId);
       });
+  }
+
+  /** Forgets the kills that were meant for earlier tasks with the ids that `operations` launch. */
+  #forgetKillsOf(operations: readonly mesos.Offer_Operation[]): void {
+    for (const { task_id } of launchesOf(operations)) {
+      this.#kills.forget(task_id.value);
+      this.#unconfirmed.delete(`kill ${task_id.value}`);
+    }
   }
 
   #sendUntilConfirmed(key: string, send: () => Promise<void>): void {
@@ -349,4 +383,8 @@ export class Scheduler {
     this.#watch(this.#client.reconcile(tasks));
     this.#scheduleRetry();
   }
+}
+
+function launchesOf(operations: readonly mesos.Offer_Operation[]): mesos.TaskInfo[] {
+  return operations.flatMap(({ launch, launch_group }) => launch?.task_infos ?? launch_group?.task_group.tasks ?? []);
 }

@@ -34,6 +34,11 @@ export type Request =
    */
   | { op: 'standby'; namespace: string; role: string }
   /**
+   * Launches `sleep`, and prints `{state}` for each update. Kills the task once, when it is reported as unreachable or
+   * lost, and tears the framework down at TASK_KILLED.
+   */
+  | { op: 'killWhenAway'; partitionAware: boolean }
+  /**
    * Runs `cmd INDEX` until `tasks` indexes have finished, and prints `{subscribed}` and `{update, state, uuid}` meanwhile.
    * With `hang`, it never returns from its first TASK_FINISHED. With the `id` of a framework, it launches nothing.
    */

@@ -42,6 +42,25 @@ async function framework({ cmd, hang, id, name, role, tasks, user }) {
   }
 }
 
+async function killWhenAway({ partitionAware }) {
+  const capabilities = partitionAware ? [{ type: 'PARTITION_AWARE' }] : [];
+  const scheduler = await client.scheduler({ name: 'kill', capabilities });
+  let [isLaunched, isKilled] = [false, false];
+  for await (const event of scheduler) {
+    const taken = event.type === 'OFFER' && !isLaunched && event.take({ cpus: 0.01, mem: 32 });
+    if (taken) event.launch(commandTask('t', 'exec sleep 1000', taken));
+    isLaunched ||= Boolean(taken);
+    if (event.type !== 'UPDATE') continue;
+    const { state } = event.status;
+    if (!isKilled && (state === 'TASK_UNREACHABLE' || state === 'TASK_LOST')) {
+      scheduler.kill('t');
+      isKilled = true;
+    }
+    print({ state });
+    if (state === 'TASK_KILLED') await scheduler.teardown();
+  }
+}
+
 async function applySteps({ role, steps }) {
   const scheduler = await client.scheduler({ name: 'offer', role });
   let offer;
@@ -87,6 +106,7 @@ const OPERATIONS = {
   log: ({ path, task }) => writeFile(path, client.log(task, { follow: true })),
   call: ({ call }) => client.call(call),
   framework,
+  killWhenAway,
   offer: applySteps,
   standby,
   async events({ after, name }) {

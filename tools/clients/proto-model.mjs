@@ -5,12 +5,16 @@ import protobuf from 'protobufjs';
 /** Every other scalar is an integer. */
 const SCALAR_KINDS = { bool: 'boolean', bytes: 'bytes', double: 'number', float: 'number', string: 'string' };
 
-/** Returns `Call`, `Event` and every type that they contain. `Offer.Operation` is named `OfferOperation`. */
+/**
+ * Returns `Call`, `Event`, the `AgentInfo` that executors receive, and every type that they contain. `Offer.Operation`
+ * is named `OfferOperation`.
+ */
 export function readSchedulerProto() {
   const root = new protobuf.Root();
   root.resolvePath = (_origin, path) => fileURLToPath(new URL(`../../src/wire/proto/${path}`, import.meta.url));
   root.loadSync('mesos/v1/scheduler.proto', { keepCase: true, alternateCommentMode: true }).resolveAll();
-  const nodes = new Set(['Call', 'Event'].map((name) => root.lookupType(`mesos.v1.scheduler.${name}`)));
+  const roots = ['scheduler.Call', 'scheduler.Event', 'AgentInfo'];
+  const nodes = new Set(roots.map((name) => root.lookupType(`mesos.v1.${name}`)));
   for (const { fieldsArray = [] } of nodes)
     for (const { resolvedType } of fieldsArray) if (resolvedType) nodes.add(resolvedType);
   return [...nodes].map((node) => ({

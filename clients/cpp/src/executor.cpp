@@ -50,12 +50,24 @@ std::string to_valid_text(std::string text) {
   return text;
 }
 
+std::optional<std::chrono::nanoseconds> grace_period_of(const Json& message) {
+  const auto& period = message["kill_policy"]["grace_period"];
+  if (period.is_null()) return std::nullopt;
+  return std::chrono::nanoseconds(mesos::DurationInfo::from_json(period).nanoseconds);
+}
+
 }  // namespace
+
+struct TaskRecord {
+  const mesos::TaskInfo info;
+  /// The driver's mutex guards it.
+  std::optional<std::chrono::nanoseconds> kill_grace_period;
+};
 
 /// Keeps an executor subscribed on a thread, and resends the unacknowledged updates in order. Thread-safe.
 class ExecutorDriver : public std::enable_shared_from_this<ExecutorDriver> {
  public:
-  using Task = std::shared_ptr<const mesos::TaskInfo>;
+  using Task = std::shared_ptr<TaskRecord>;
 
   std::optional<ExecutorEvent> poll(Time deadline) {
     std::unique_lock lock(mutex_);
@@ -72,6 +84,22 @@ class ExecutorDriver : public std::enable_shared_from_this<ExecutorDriver> {
     return is_closed_ || (is_shutting_down_ && events_.empty() && !error_);
   }
 
+  ExecutorSubscription subscription() {
+    std::unique_lock lock(mutex_);
+    changed_.wait(lock, [&] { return !subscribed_.is_null() || is_shutting_down_ || is_closed_; });
+    if (subscribed_.is_null() && error_) std::rethrow_exception(error_);
+    if (subscribed_.is_null()) fail("REFUSED", "cannot read the subscription: the executor was shut down first");
+    return {mesos::ExecutorInfo::from_json(subscribed_["executor_info"]),
+            mesos::FrameworkInfo::from_json(subscribed_["framework_info"]),
+            mesos::AgentInfo::from_json(subscribed_["agent_info"]),
+            mesos::ContainerID::from_json(subscribed_["container_id"])};
+  }
+
+  std::optional<std::chrono::nanoseconds> kill_grace_period(const Task& task) {
+    const std::lock_guard lock(mutex_);
+    return task->kill_grace_period;
+  }
+
   bool is_terminal(const Task& task) {
     const std::lock_guard lock(mutex_);
     return !is_live(task);
@@ -80,9 +108,9 @@ class ExecutorDriver : public std::enable_shared_from_this<ExecutorDriver> {
   void update(const Task& task, const Json& call, bool is_terminal) {
     std::unique_lock lock(mutex_);
     if (!is_live(task)) return;
-    enqueue("an update of task " + task->task_id.value, call);
+    enqueue("an update of task " + task->info.task_id.value, call);
     unacknowledged_updates_.push_back(call["update"]);
-    if (is_terminal) live_.erase(task->task_id.value);
+    if (is_terminal) live_.erase(task->info.task_id.value);
     lock.unlock();
     flush();
   }
@@ -192,7 +220,7 @@ class ExecutorDriver : public std::enable_shared_from_this<ExecutorDriver> {
 
   // The following methods need `mutex_`.
   bool is_live(const Task& task) const {
-    return live_.contains(task->task_id.value) && live_.at(task->task_id.value) == task;
+    return live_.contains(task->info.task_id.value) && live_.at(task->info.task_id.value) == task;
   }
 
   void enqueue(const std::string& what, const Json& call) {
@@ -208,25 +236,32 @@ class ExecutorDriver : public std::enable_shared_from_this<ExecutorDriver> {
     const auto& body = event[to_lower(type)];
     const auto& id = body["task_id"]["value"].string();
     if (type == "ERROR") fail("REFUSED", "the agent closed the subscription: " + body["message"].string());
+    if (type == "SUBSCRIBED") subscribed_ = body;
     if (type == "LAUNCH") launch(body["task"]);
     for (const auto& task : event["launch_group"]["task_group"]["tasks"].items()) launch(task);
-    if (type == "KILL" && live_.contains(id)) events_.push_back(Kill{handle_of(live_[id])});
+    if (type == "KILL" && live_.contains(id)) kill(live_[id], grace_period_of(body));
     if (type == "MESSAGE") events_.push_back(SchedulerMessage{Bytes::from_json(body["data"]).value});
     const auto is_acknowledged = [&](const Json& update) { return update["status"]["uuid"] == body["uuid"]; };
     if (type == "ACKNOWLEDGED" && unacknowledged_updates_.remove_if(is_acknowledged) > 0)
       unacknowledged_tasks_.erase(id);
     if (type == "SHUTDOWN" && !std::exchange(is_shutting_down_, true)) {
-      for (const auto& entry : live_) events_.push_back(Kill{handle_of(entry.second)});
+      const std::chrono::nanoseconds limit = grace_period_;
+      for (const auto& [_, task] : live_) kill(task, std::min(task->kill_grace_period.value_or(limit), limit));
     }
     changed_.notify_all();
   }
 
   void launch(Json info) {
-    const auto task = std::make_shared<const mesos::TaskInfo>(mesos::TaskInfo::from_json(info));
-    live_[task->task_id.value] = task;
+    const auto task = std::make_shared<TaskRecord>(TaskRecord{mesos::TaskInfo::from_json(info), grace_period_of(info)});
+    live_[task->info.task_id.value] = task;
     // The agent reads only the id, and the data could make SUBSCRIBE too large.
-    unacknowledged_tasks_[task->task_id.value] = info.set("data", nullptr);
+    unacknowledged_tasks_[task->info.task_id.value] = info.set("data", nullptr);
     events_.push_back(Launch{handle_of(task)});
+  }
+
+  void kill(const Task& task, std::optional<std::chrono::nanoseconds> grace_period) {
+    if (grace_period) task->kill_grace_period = grace_period;
+    events_.push_back(Kill{handle_of(task)});
   }
 
   ExecutorTask handle_of(const Task& task) { return {shared_from_this(), task}; }
@@ -247,6 +282,7 @@ class ExecutorDriver : public std::enable_shared_from_this<ExecutorDriver> {
   std::mutex mutex_;
   std::condition_variable changed_;
   std::list<ExecutorEvent> events_;
+  Json subscribed_;
   std::map<std::string, Task> live_;
   std::map<std::string, Json> unacknowledged_tasks_;
   std::list<Json> unacknowledged_updates_;
@@ -257,7 +293,13 @@ class ExecutorDriver : public std::enable_shared_from_this<ExecutorDriver> {
 
 }  // namespace detail
 
-bool ExecutorTask::is_terminal() const { return driver_->is_terminal(info_); }
+const mesos::TaskInfo& ExecutorTask::info() const { return record_->info; }
+
+bool ExecutorTask::is_terminal() const { return driver_->is_terminal(record_); }
+
+std::optional<std::chrono::nanoseconds> ExecutorTask::kill_grace_period() const {
+  return driver_->kill_grace_period(record_);
+}
 
 void ExecutorTask::update(const TaskUpdate& update) const {
   const bool is_terminal = detail::is_result_state(update.state);
@@ -265,7 +307,7 @@ void ExecutorTask::update(const TaskUpdate& update) const {
     detail::fail("BAD_INPUT", "cannot update task " + id() + ": an executor cannot report '" + update.state + "'");
   }
   const std::chrono::duration<double> now = std::chrono::system_clock::now().time_since_epoch();
-  mesos::TaskStatus status{.task_id = info_->task_id,
+  mesos::TaskStatus status{.task_id = info().task_id,
                            .state = update.state,
                            .timestamp = now.count(),
                            .healthy = update.healthy,
@@ -273,7 +315,7 @@ void ExecutorTask::update(const TaskUpdate& update) const {
                            .uuid = detail::new_uuid()};
   if (!update.data.empty()) status.data = Bytes{update.data};
   if (!update.message.empty()) status.message = detail::to_valid_text(update.message);
-  driver_->update(info_, detail::make_call("UPDATE", {{"status", status}}), is_terminal);
+  driver_->update(record_, detail::make_call("UPDATE", {{"status", status}}), is_terminal);
 }
 
 Executor::Executor() : driver_(std::make_shared<detail::ExecutorDriver>()) { driver_->start(); }
@@ -288,6 +330,8 @@ std::optional<ExecutorEvent> Executor::poll(std::chrono::milliseconds timeout) {
 }
 
 bool Executor::has_ended() const { return driver_->has_ended(); }
+
+ExecutorSubscription Executor::subscription() const { return driver_->subscription(); }
 
 void Executor::message(const std::string& data) {
   driver_->message(detail::make_call("MESSAGE", {{"data", Bytes{data}}}));

@@ -5,6 +5,7 @@
 
 #include "codec.hpp"
 #include "offer_plan.hpp"
+#include "pending_kills.hpp"
 #include "subscription.hpp"
 
 namespace mesoctl {
@@ -136,10 +137,7 @@ class Driver : public std::enable_shared_from_this<Driver> {
       for (const auto& task : call["reconcile"]["tasks"].items()) {
         tasks_.try_emplace(task["task_id"]["value"].string(), task["agent_id"]["value"].string());
       }
-      if (type == "KILL") {
-        tasks_.try_emplace(killed["value"].string());
-        kills_[killed["value"].string()] = call;
-      }
+      if (type == "KILL") remember_kill(killed["value"].string(), call);
       if (outcome == Subscription::Outcome::kConfirmed || type == "ACCEPT") break;
       if (outcome == Subscription::Outcome::kUnknown && type == "MESSAGE") break;
     }
@@ -213,6 +211,7 @@ class Driver : public std::enable_shared_from_this<Driver> {
     const auto outcome = subscription_.send(call, stream_id);
     for (const auto& [task_id, agent_id] : launches_of(call)) {
       tasks_[task_id] = agent_id;
+      kills_.forget(task_id);  // The kill was meant for an earlier task with this id.
       if (outcome != Subscription::Outcome::kConfirmed) start_reconciling(task_id);
     }
     for (const auto& id : call[to_lower(call["type"].string())]["offer_ids"].items()) {
@@ -248,6 +247,14 @@ class Driver : public std::enable_shared_from_this<Driver> {
     return reference;
   }
 
+  void remember_kill(const std::string& task_id, const Json& call) {
+    kills_.add(task_id, call);
+    if (!tasks_.try_emplace(task_id).second) return;
+    // A new leader may drop the KILL without a response, and nothing else would reconcile this task.
+    if (unreconciled_.empty()) next_reconciliation_ = after(1s);
+    unreconciled_.insert(task_id);
+  }
+
   void start_reconciling(const std::string& task_id) {
     unreconciled_.insert(task_id);
     next_reconciliation_ = Clock::now();
@@ -274,6 +281,7 @@ class Driver : public std::enable_shared_from_this<Driver> {
     const auto& body = entry.event[to_lower(type)];
     if (type == "SUBSCRIBED") {
       for (const auto& task : tasks_) start_reconciling(task.first);
+      for (const auto& task_id : kills_.lost()) start_reconciling(task_id);
       return Subscribed::from_json(body);
     }
     if (type == "OFFERS") return deliver_offer(entry);
@@ -308,17 +316,14 @@ class Driver : public std::enable_shared_from_this<Driver> {
     return true;
   }
 
-  Update deliver_update(const Json& status) {
+  std::optional<SchedulerEvent> deliver_update(const Json& status) {
     Update update{mesos::TaskStatus::from_json(status)};
     const bool was_unreconciled = unreconciled_.erase(update.task_id.value) > 0;
-    if (update.is_terminal()) {
-      tasks_.erase(update.task_id.value);
-      kills_.erase(update.task_id.value);
-    } else {
-      tasks_[update.task_id.value] = status["agent_id"]["value"].string();
-      // A new leader drops a KILL until it knows the task.
-      if (was_unreconciled && kills_.contains(update.task_id.value)) send(kills_[update.task_id.value]);
-    }
+    const bool was_tracked = tasks_.erase(update.task_id.value) > 0;
+    if (!update.is_terminal()) tasks_[update.task_id.value] = status["agent_id"]["value"].string();
+    if (const auto kill = kills_.on_update(update, was_unreconciled); !kill.is_null()) send(kill);
+    // This only confirms the loss of a task that was reconciled for its pending kill.
+    if (update.is_terminal() && was_unreconciled && !was_tracked && !update.uuid) return std::nullopt;
     if (!status["uuid"].string().empty() && update.agent_id) {
       acknowledgement_ = make_call(
           "ACKNOWLEDGE", {{"agent_id", status["agent_id"]}, {"task_id", status["task_id"]}, {"uuid", status["uuid"]}});
@@ -342,7 +347,7 @@ class Driver : public std::enable_shared_from_this<Driver> {
   std::mutex mutex_;
   /// The agent id of each unfinished task.
   std::map<std::string, std::string> tasks_;
-  std::map<std::string, Json> kills_;
+  PendingKills kills_;
   std::set<std::string> unreconciled_;
   Time next_reconciliation_;
   Duration backoff_ = 1s;
@@ -460,6 +465,11 @@ std::string Scheduler::framework_id() const { return driver_->subscription().fra
 bool Scheduler::is_closed() const { return driver_->subscription().is_closed(); }
 
 void Scheduler::kill(const std::string& task_id) { driver_->call(make_call("KILL", driver_->locate(task_id))); }
+
+void Scheduler::kill(const std::string& task_id, std::chrono::nanoseconds grace_period) {
+  const mesos::KillPolicy policy{.grace_period = mesos::DurationInfo{.nanoseconds = grace_period.count()}};
+  driver_->call(make_call("KILL", driver_->locate(task_id).set("kill_policy", policy)));
+}
 
 void Scheduler::suppress(const std::vector<std::string>& roles) {
   driver_->call(make_call("SUPPRESS", {{"roles", detail::write(roles)}}));

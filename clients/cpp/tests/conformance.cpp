@@ -92,6 +92,26 @@ void run_standby(const Json& request) {
   }
 }
 
+void kill_when_away(bool is_partition_aware) {
+  mesos::FrameworkInfo info{.name = "kill"};
+  if (is_partition_aware) info.capabilities.push_back({.type = "PARTITION_AWARE"});
+  auto scheduler = client().scheduler(info);
+  bool is_launched = false;
+  bool is_killed = false;
+  for (const auto& event : scheduler) {
+    if (const auto* offer = std::get_if<mesoctl::Offer>(&event); offer && !is_launched) {
+      const auto taken = offer->take({.cpus = 0.01, .mem = 32});
+      if (taken) offer->launch(command_task("t", "exec sleep 1000", *taken));
+      is_launched = taken.has_value();
+    } else if (const auto* update = std::get_if<mesoctl::Update>(&event)) {
+      const bool is_away = update->state == "TASK_UNREACHABLE" || update->state == "TASK_LOST";
+      if (is_away && !std::exchange(is_killed, true)) scheduler.kill("t");
+      print({{"state", update->state}});
+      if (update->state == "TASK_KILLED") scheduler.teardown();
+    }
+  }
+}
+
 Json take(const Json& request) {
   mesoctl::RemainingResources remaining(mesos::Offer::from_json(request).resources);
   auto results = Json::array();
@@ -163,6 +183,8 @@ Json handle(const Json& request) {
     for (const auto& chunk : client().log(request["task"].string(), {.follow = true})) file << chunk.data << std::flush;
   } else if (op == "standby") {
     run_standby(request);
+  } else if (op == "killWhenAway") {
+    kill_when_away(request["partitionAware"].boolean());
   } else if (op == "framework") {
     run_framework(request);
   } else {

@@ -93,6 +93,39 @@ TEST_F(ExecutorTest, KillsTheLiveTasksAtAShutdownAndWaitsForTheirAcknowledgement
   worker.join();
 }
 
+TEST_F(ExecutorTest, KeepsTheContentsOfSubscribed) {
+  auto executor = start();
+  agent.request("SUBSCRIBE");
+  const auto body = json(R"({'executor_info': {'data': 'MQ=='}, 'framework_info': {}, 'agent_info': {'hostname': 'h'},
+                             'container_id': {}})");
+  agent.emit(record({{"type", "SUBSCRIBED"}, {"subscribed", body}}));
+  launch(executor);
+  EXPECT_EQ(executor.subscription().data(), "1");
+  EXPECT_EQ(executor.subscription().agent_info.hostname, "h");
+}
+
+TEST_F(ExecutorTest, ThrowsItsRejectionWhenTheSubscriptionIsRead) {
+  agent.script("SUBSCRIBE", {reply(401)});
+  thrown_by<DeniedError>([&] { static_cast<void>(start().subscription()); });
+}
+
+TEST_F(ExecutorTest, TakesAGracePeriodFromTheKillOrTheTaskAndLimitsItAtAShutdown) {
+  auto executor = start("1mins", "1ms");
+  EXPECT_FALSE(launch(executor).kill_grace_period());
+  const auto with_grace = [](const std::string& seconds) {
+    return json("{'task_id': {'value': 't'}, 'kill_policy': {'grace_period': {'nanoseconds': " + seconds +
+                "000000000}}}");
+  };
+  agent.emit(record({{"type", "LAUNCH"}, {"launch", {{"task", with_grace("9")}}}}));
+  EXPECT_TRUE(receive<Launch>(executor).task.kill_grace_period() == 9s);
+  for (const auto& kill : {with_grace("2"), json("{'task_id': {'value': 't'}}")}) {
+    agent.emit(record({{"type", "KILL"}, {"kill", kill}}));
+    EXPECT_TRUE(receive<Kill>(executor).task.kill_grace_period() == 2s);
+  }
+  agent.emit(record({{"type", "SHUTDOWN"}}));
+  EXPECT_TRUE(receive<Kill>(executor).task.kill_grace_period() == 1ms);
+}
+
 TEST_F(ExecutorTest, RejectsAnUpdateOfATaskThatOutlivesIt) {
   const auto task = [&] {
     auto executor = start();

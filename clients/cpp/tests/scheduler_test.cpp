@@ -1,6 +1,11 @@
+#include <future>
+
 #include "fake_master.hpp"
 
 namespace mesoctl::test {
+
+/// The fields of an update from the master itself.
+constexpr auto kReconciled = "'reason': 'REASON_RECONCILIATION'";
 
 std::string update_record(const std::string& state, const std::string& fields = "'uuid': 'AAE='") {
   auto status = json("{'task_id': {'value': 't'}, 'agent_id': {'value': 'a'}, " + fields + "}");
@@ -133,6 +138,44 @@ TEST_F(SchedulerTest, RepeatsAKillOnceTheNewLeaderKnowsTheTask) {
     receive<Update>(scheduler);
     EXPECT_EQ(other.count("KILL"), 1);
   }
+}
+
+TEST_F(SchedulerTest, RepeatsAKillWithItsGracePeriodWhenTheMasterFindsTheTaskAgain) {
+  auto scheduler = subscribe();
+  scheduler.kill("t", 2s);
+  for (const auto* away : {"TASK_UNREACHABLE", "TASK_LOST", "TASK_UNKNOWN"}) {
+    master.emit(update_record(away, kReconciled) + update_record("TASK_RUNNING", kReconciled));
+    master.emit(update_record("TASK_RUNNING"));
+    for (int i = 0; i < 3; ++i) receive<Update>(scheduler);
+  }
+  EXPECT_EQ(master.count("KILL"), 4);
+  EXPECT_EQ(master.request("KILL", 3).body["kill"]["kill_policy"]["grace_period"]["nanoseconds"].integer(), 2e9);
+}
+
+TEST_F(SchedulerTest, ReconcilesAnUnknownOrLostTaskForItsKillWithoutReportingTheLossAgain) {
+  auto scheduler = subscribe();
+  scheduler.kill("t");
+  auto loss = std::async(std::launch::async, [&] { receive<Update>(scheduler); });
+  master.request("RECONCILE");
+  master.emit(update_record("TASK_LOST", kReconciled));
+  loss.get();
+  master.emit(kHangUp);
+  expect_resubscription(scheduler);
+  EXPECT_EQ(other.request("RECONCILE").body["reconcile"]["tasks"], json("[{'task_id': {'value': 't'}}]"));
+  other.emit(update_record("TASK_LOST", kReconciled) + update_record("TASK_RUNNING", kReconciled));
+  EXPECT_EQ(receive<Update>(scheduler).state, "TASK_RUNNING");
+  EXPECT_EQ(other.count("KILL"), 1);
+}
+
+TEST_F(SchedulerTest, DoesNotKillANewTaskWithTheIdOfALostOne) {
+  auto scheduler = subscribe();
+  scheduler.kill("t");
+  master.emit(update_record("TASK_LOST", kReconciled));
+  receive<Update>(scheduler);
+  receive_offer(scheduler).launch(command_task("t", "true", {}));
+  master.emit(update_record("TASK_RUNNING", kReconciled));
+  receive<Update>(scheduler);
+  EXPECT_EQ(master.count("KILL"), 1);
 }
 
 TEST_F(SchedulerTest, FiltersWhatALaunchLeavesOnlyAfterADecline) {

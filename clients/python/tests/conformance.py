@@ -66,6 +66,25 @@ def run_framework(request: dict[str, Any]) -> None:
                         scheduler.teardown()
 
 
+def kill_when_away(is_partition_aware: bool) -> None:
+    framework: mesoctl.mesos.FrameworkOptions = {"name": "kill"}
+    framework["capabilities"] = [{"type": "PARTITION_AWARE"}] if is_partition_aware else []
+    is_launched = is_killed = False
+    with client().scheduler(framework) as scheduler:
+        for event in scheduler:
+            match event:
+                case mesoctl.Offer() if not is_launched and (resources := event.take(cpus=0.01, mem=32)):
+                    event.launch(mesoctl.command_task("t", "exec sleep 1000", resources))
+                    is_launched = True
+                case mesoctl.Update(task_id, state):
+                    if not is_killed and state in ("TASK_UNREACHABLE", "TASK_LOST"):
+                        scheduler.kill(task_id)
+                        is_killed = True
+                    emit(state=state)
+                    if state == "TASK_KILLED":
+                        scheduler.teardown()
+
+
 def use_offer(role: str, steps: list[dict[str, Any]]) -> list[bool]:
     with client().scheduler({"name": "offer", "role": role}) as scheduler:
         offer = next(event for event in scheduler if isinstance(event, mesoctl.Offer))
@@ -131,6 +150,8 @@ def handle(request: dict[str, Any]) -> object:
             return [one and {"resources": one.resources, "ports": one.ports} for one in taken]
         case "framework":
             run_framework(request)
+        case "killWhenAway":
+            kill_when_away(request["partitionAware"])
         case "offer":
             return use_offer(request["role"], request["steps"])
         case "standby":

@@ -57,6 +57,31 @@ def test_stores_no_invalid_update_and_kills_its_tasks_when_refused(server, execu
     assert server.calls("SUBSCRIBE")[-1]["unacknowledged_updates"] == []
 
 
+def test_keeps_the_contents_of_subscribed(server, executor):
+    server.emit("SUBSCRIBED", executor_info={"data": "MQ=="}, agent_info={"hostname": "h"})
+    until(lambda: executor.subscription().data == b"1")
+    assert executor.subscription().agent_info == {"hostname": "h"}
+
+
+def test_reading_the_subscription_raises_its_refusal(server):
+    server.script("SUBSCRIBE", (401,))
+    executor = mesoctl.Executor({**ENV, "MESOS_AGENT_ENDPOINT": server.address})
+    with executor, pytest.raises(mesoctl.DeniedError):
+        executor.subscription()
+
+
+def test_a_grace_period_comes_from_the_kill_or_the_task_and_a_shutdown_limits_it(server, executor, task):
+    def policy(seconds):
+        return {"kill_policy": {"grace_period": {"nanoseconds": seconds * 10**9}}}
+
+    assert task.kill_grace_seconds is None
+    server.emit("LAUNCH", task={**TASK, **policy(9)})
+    executor.poll(DEADLINE)
+    for kind, fields, seconds in [("KILL", {}, 9), ("KILL", policy(2), 2), ("KILL", {}, 2), ("SHUTDOWN", {}, 0.001)]:
+        server.emit(kind, **TASK, **fields)
+        assert executor.poll(DEADLINE).task.kill_grace_seconds == seconds
+
+
 def test_names_a_missing_variable():
     with pytest.raises(mesoctl.InvalidError, match="MESOS_AGENT_ENDPOINT"):
         mesoctl.Executor(ENV)

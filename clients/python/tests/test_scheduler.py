@@ -156,6 +156,47 @@ def test_a_kill_follows_its_launch_and_is_repeated_after_a_failover(server, sche
     assert server.calls("KILL") == [TASK, TASK]
 
 
+@pytest.mark.parametrize("away", ["TASK_UNREACHABLE", "TASK_LOST", "TASK_UNKNOWN"])
+def test_repeats_a_kill_with_its_grace_period_when_the_master_finds_the_task_again(server, scheduler, offer, away):
+    launch(offer)
+    scheduler.kill("t", grace_seconds=2)
+    update(server, scheduler, away)
+    update(server, scheduler, "TASK_RUNNING")
+    update(server, scheduler, "TASK_RUNNING", uuid="AAE=")
+    assert server.calls("KILL") == 2 * [{**TASK, "kill_policy": {"grace_period": {"nanoseconds": 2 * 10**9}}}]
+
+
+def test_reconciles_a_lost_task_for_its_kill_without_reporting_the_loss_again(server, scheduler, offer):
+    launch(offer)
+    scheduler.kill("t")
+    update(server, scheduler, "TASK_LOST")
+    server.truncate()
+    expect(scheduler, mesoctl.Disconnected, mesoctl.Subscribed)
+    server.emit("UPDATE", status={**TASK, "state": "TASK_LOST", "reason": "REASON_RECONCILIATION"})
+    assert update(server, scheduler, "TASK_RUNNING").state == "TASK_RUNNING"
+    assert server.calls("RECONCILE")[0] == {"tasks": [{"task_id": {"value": "t"}}]}
+    assert len(server.calls("KILL")) == 2
+
+
+def test_reconciles_an_unknown_task_whose_kill_gets_no_response(server, scheduler):
+    with ThreadPoolExecutor() as threads:
+        event = threads.submit(scheduler.poll, DEADLINE)
+        scheduler.kill("t")
+        until(lambda: server.calls("RECONCILE"))
+        server.emit("UPDATE", status={**TASK, "state": "TASK_RUNNING"})
+        assert event.result().state == "TASK_RUNNING"
+    assert len(server.calls("KILL")) == 2
+
+
+def test_does_not_kill_a_new_task_with_the_id_of_a_lost_one(server, scheduler, offer):
+    offer.hold()
+    scheduler.kill("t")
+    update(server, scheduler, "TASK_LOST")
+    launch(offer)
+    update(server, scheduler, "TASK_RUNNING")
+    assert len(server.calls("KILL")) == 1
+
+
 @pytest.mark.parametrize("overdue", ["response", "heartbeat"])
 def test_leaves_a_frozen_leader_once_another_master_reports_a_successor(server, start_server, overdue):
     other = start_server()

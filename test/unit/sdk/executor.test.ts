@@ -31,7 +31,7 @@ async function start() {
   await emit(0, { type: 'LAUNCH_GROUP', launch_group: { task_group: { tasks: [{ ...TASK, data: 'MQ==' }] } } });
   const { task } = (await events.next()).value as { task: ExecutorTask };
   const callAt = (index: number): Promise<Json> => until('a call', () => agent.seen[index]?.call);
-  return { agent, callAt, emit, events, task };
+  return { agent, callAt, emit, events, executor, task };
 }
 
 it('resubscribes after a failed update with what is unacknowledged, in order', async () => {
@@ -60,6 +60,36 @@ it('stores no invalid update, and kills its tasks when it is refused', async () 
   expect((await events.next()).value).toEqual({ type: 'KILL', task });
   await expect(events.next()).rejects.toMatchObject({ code: 'NOT_AUTHENTICATED' });
   expect((await callAt(2)).subscribe).toEqual({ unacknowledged_tasks: [TASK] });
+});
+
+it('keeps the contents of SUBSCRIBED', async () => {
+  const { emit, executor } = await start();
+  const subscription = executor.subscription();
+  const executor_info = { executor_id: { value: 'e' }, data: 'MQ==' };
+  const subscribed = { executor_info, framework_info: { name: 'f', user: 'u' }, agent_info: { hostname: 'h' } };
+  await emit(0, { type: 'SUBSCRIBED', subscribed });
+  expect(await subscription).toMatchObject({ data: Buffer.from('1'), agent_info: { hostname: 'h' } });
+});
+
+it('rejects the wait for SUBSCRIBED at a shutdown', async () => {
+  const { emit, executor } = await start();
+  await emit(0, { type: 'SHUTDOWN' });
+  await expect(executor.subscription()).rejects.toMatchObject({ code: 'REFUSED' });
+});
+
+it('takes a grace period from the kill or the task, and limits it at a shutdown', async () => {
+  const { emit, events, task } = await start();
+  const graceAfter = async (event: object) => {
+    await emit(0, event);
+    return ((await events.next()).value as { task: ExecutorTask }).task.killGraceMs;
+  };
+  const policy = (seconds: number) => ({ kill_policy: { grace_period: { nanoseconds: seconds * 1e9 } } });
+  const kill = (fields = {}) => ({ type: 'KILL', kill: { task_id: TASK.task_id, ...fields } });
+  expect(task.killGraceMs).toBeUndefined();
+  expect(await graceAfter({ type: 'LAUNCH', launch: { task: { ...TASK, ...policy(9) } } })).toBe(9_000);
+  expect(await graceAfter(kill(policy(2)))).toBe(2_000);
+  expect(await graceAfter(kill())).toBe(2_000);
+  expect(await graceAfter({ type: 'SHUTDOWN' })).toBe(1);
 });
 
 it('names a missing variable', () => {

@@ -41,9 +41,14 @@ async function receiveOffer(value: string, fields = {}): Promise<Offer> {
   return (await scheduler.poll()) as Offer;
 }
 
-function receiveUpdate(value: string, state: TaskState) {
-  const status = { task_id: { value }, state, agent_id, uuid: new Uint8Array(16) };
+/** Without further fields, the update is the master's own. */
+function emitUpdate(value: string, state: TaskState, fields = {}): void {
+  const status = { task_id: { value }, state, agent_id, ...fields };
   stream.write(schedulerRecord({ type: 'UPDATE', update: { status } }));
+}
+
+function receiveUpdate(value: string, state: TaskState, fields: object = { uuid: new Uint8Array(16) }) {
+  emitUpdate(value, state, fields);
   return scheduler.poll();
 }
 
@@ -51,6 +56,7 @@ async function resubscribe(): Promise<void> {
   while ((await scheduler.poll())?.type !== 'SUBSCRIBED');
 }
 
+const typesAfter = (type: string) => master.types.slice(master.types.lastIndexOf(type));
 const callsOf = (type: string) =>
   master.seen.flatMap(({ call }) => (call.type === type ? [call[type.toLowerCase()]] : []));
 
@@ -60,6 +66,15 @@ it('acknowledges an update when the next event is requested, but not at close', 
   await receiveUpdate('b', 'TASK_RUNNING');
   await scheduler.close();
   expect(callsOf('ACKNOWLEDGE')).toMatchObject([{ task_id: { value: 'a' } }]);
+});
+
+it("delivers an executor's data as a Buffer, which String decodes", async () => {
+  const data = new TextEncoder().encode('größe');
+  const update = await receiveUpdate('a', 'TASK_RUNNING', { data });
+  stream.write(schedulerRecord({ type: 'MESSAGE', message: { agent_id, executor_id: { value: 'e' }, data } }));
+  const message = await scheduler.poll();
+  expect(update?.type === 'UPDATE' && String(update.status.data)).toBe('größe');
+  expect(message?.type === 'MESSAGE' && String(message.message.data)).toBe('größe');
 });
 
 it('declines an unused offer, keeps a held one, and sends its launches in one call', async () => {
@@ -106,6 +121,52 @@ it('sends a kill after its launch, and again if the task outlives a failover', a
   await receiveUpdate('a', 'TASK_RUNNING');
   await scheduler.close();
   expect(callsOf('KILL')).toHaveLength(2);
+});
+
+it.each(['TASK_UNREACHABLE', 'TASK_LOST', 'TASK_UNKNOWN'] as const)(
+  'repeats a kill with its grace period when the master finds the task again after %s',
+  async (away) => {
+    (await receiveOffer('o')).launch(task('a'));
+    scheduler.kill('a', { graceMs: 2_000 });
+    await receiveUpdate('a', away, {});
+    await receiveUpdate('a', 'TASK_RUNNING', {});
+    await receiveUpdate('a', 'TASK_RUNNING');
+    await scheduler.close();
+    const kill = { kill_policy: { grace_period: { nanoseconds: 2e9 } } };
+    expect(callsOf('KILL')).toMatchObject([kill, kill]);
+  },
+);
+
+it('reconciles a lost task for its kill, without reporting the loss again', async () => {
+  (await receiveOffer('o')).launch(task('a'));
+  scheduler.kill('a');
+  await receiveUpdate('a', 'TASK_LOST', {});
+  await scheduler.call({ type: 'REVIVE' });
+  master.cutConnections();
+  await resubscribe();
+  emitUpdate('a', 'TASK_LOST', { reason: 'REASON_RECONCILIATION' });
+  expect(await receiveUpdate('a', 'TASK_RUNNING', {})).toMatchObject({ status: { state: 'TASK_RUNNING' } });
+  await scheduler.close();
+  expect(callsOf('RECONCILE')[0]).toEqual({ tasks: [{ task_id: { value: 'a' } }] });
+  expect(typesAfter('SUBSCRIBE')).toContain('KILL');
+});
+
+it('reconciles an unknown task whose kill gets no response', async () => {
+  scheduler.kill('a');
+  await until('a reconciliation', () => callsOf('RECONCILE')[0]);
+  await scheduler.call({ type: 'REVIVE' });
+  await receiveUpdate('a', 'TASK_RUNNING', {});
+  await scheduler.close();
+  expect(typesAfter('REVIVE')).toContain('KILL');
+});
+
+it('does not kill a new task with the id of a lost one', async () => {
+  scheduler.kill('a');
+  await receiveUpdate('a', 'TASK_LOST', {});
+  (await receiveOffer('o')).launch(task('a'));
+  await receiveUpdate('a', 'TASK_RUNNING', {});
+  await scheduler.close();
+  expect(typesAfter('ACCEPT')).not.toContain('KILL');
 });
 
 it('repeats a teardown at the next leader, and ends the events', async () => {

@@ -10,7 +10,8 @@ namespace mesoctl {
 
 namespace detail {
 class ExecutorDriver;
-}
+struct TaskRecord;
+}  // namespace detail
 
 struct TaskUpdate {
   std::string state{};  ///< TASK_STARTING, TASK_RUNNING, TASK_KILLING, TASK_FINISHED, TASK_FAILED or TASK_KILLED.
@@ -23,10 +24,18 @@ struct TaskUpdate {
 /// Any thread may report its state. Updates after a terminal one are ignored.
 class ExecutorTask {
  public:
-  [[nodiscard]] const std::string& id() const { return info_->task_id.value; }
-  [[nodiscard]] std::string data() const { return info_->data.value_or(Bytes{}).value; }
-  [[nodiscard]] const mesos::TaskInfo& info() const { return *info_; }
+  /// Returns the task's id.
+  [[nodiscard]] const std::string& id() const { return info().task_id.value; }
+  /// Returns the scheduler's input for the task, which may be empty.
+  [[nodiscard]] std::string data() const { return info().data.value_or(Bytes{}).value; }
+  /// Returns the task's definition.
+  [[nodiscard]] const mesos::TaskInfo& info() const;
+  /// Returns true if a terminal state has been reported.
   [[nodiscard]] bool is_terminal() const;
+  /// Returns the time that the task has to stop after a Kill, or `std::nullopt` if the executor may choose. It comes
+  /// from the `kill_policy` of the latest KILL that had one, or else from that of the task. A shutdown limits it to the
+  /// executor's grace period.
+  [[nodiscard]] std::optional<std::chrono::nanoseconds> kill_grace_period() const;
 
   void running() const { update({.state = mesos::TaskState::kTaskRunning}); }
   void finish(const std::string& data = "") const { update({.state = mesos::TaskState::kTaskFinished, .data = data}); }
@@ -36,16 +45,16 @@ class ExecutorTask {
   /// Throws InvalidError if `data` has about 6 MiB or more, and the task's state is then unchanged.
   void update(const TaskUpdate& update) const;
 
-  bool operator==(const ExecutorTask& other) const { return info_ == other.info_; }
-  bool operator<(const ExecutorTask& other) const { return std::less<>()(info_.get(), other.info_.get()); }
+  bool operator==(const ExecutorTask& other) const { return record_ == other.record_; }
+  bool operator<(const ExecutorTask& other) const { return std::less<>()(record_.get(), other.record_.get()); }
 
  private:
   friend class detail::ExecutorDriver;
-  ExecutorTask(std::shared_ptr<detail::ExecutorDriver> driver, std::shared_ptr<const mesos::TaskInfo> info)
-      : driver_(std::move(driver)), info_(std::move(info)) {}
+  ExecutorTask(std::shared_ptr<detail::ExecutorDriver> driver, std::shared_ptr<detail::TaskRecord> record)
+      : driver_(std::move(driver)), record_(std::move(record)) {}
 
   std::shared_ptr<detail::ExecutorDriver> driver_;
-  std::shared_ptr<const mesos::TaskInfo> info_;
+  std::shared_ptr<detail::TaskRecord> record_;
 };
 
 /// A task to start. Run it on another thread, so that the loop can receive its Kill.
@@ -53,15 +62,28 @@ struct Launch {
   ExecutorTask task;
 };
 
-/// A task to stop, and then to report as killed. It can arrive more than once.
+/// A task to stop within its ExecutorTask::kill_grace_period, and then to report as killed. It can arrive twice.
 struct Kill {
   ExecutorTask task;
 };
 
+/// Data from the scheduler.
 struct SchedulerMessage {
   std::string data{};
 };
 
+/// The contents of the agent's SUBSCRIBED event.
+struct ExecutorSubscription {
+  mesos::ExecutorInfo executor_info{};    ///< The executor's definition, as its scheduler has launched it.
+  mesos::FrameworkInfo framework_info{};  ///< The settings of the executor's framework.
+  mesos::AgentInfo agent_info{};          ///< The agent's id, host name and attributes.
+  mesos::ContainerID container_id{};      ///< The id of the executor's container.
+
+  /// Returns the scheduler's configuration for the executor, `ExecutorInfo.data`, which may be empty.
+  [[nodiscard]] std::string data() const { return executor_info.data.value_or(Bytes{}).value; }
+};
+
+/// An event of an Executor.
 using ExecutorEvent = std::variant<Launch, Kill, SchedulerMessage>;
 
 /// A custom executor, as a range of events that continues across agent restarts. One thread reads the events.
@@ -83,6 +105,9 @@ class Executor {
   /// Returns true if the executor is closed, or has delivered the last event of a shutdown.
   [[nodiscard]] bool has_ended() const;
 
+  /// Returns what the agent sent at the latest subscription, and waits for the first one. Throws the error of a failed
+  /// subscription, or ConflictError if the executor was shut down before it.
+  [[nodiscard]] ExecutorSubscription subscription() const;
   /// Sends data to the scheduler. It can be lost, so results belong in updates.
   void message(const std::string& data);
   /// Waits up to the grace period for all acknowledgements and, after a shutdown, for the tasks to terminate.

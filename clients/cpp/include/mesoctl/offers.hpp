@@ -50,7 +50,8 @@ class RemainingResources {
 
 /// Returns a task that runs a shell command. Its name is its id.
 [[nodiscard]] mesos::TaskInfo command_task(const std::string& id, const std::string& command, const Taken& taken);
-/// Describes a custom executor that a shell command starts, for Offer::take.
+/// Describes a custom executor that a shell command starts, for Offer::take. If you set its `data`, the executor
+/// reads that from Executor::subscription.
 [[nodiscard]] mesos::ExecutorInfo executor_info(const std::string& id, const std::string& command, double cpus = 0.1,
                                                 double mem = 128);
 /// Returns a task whose executor receives `data`. Its name is its id.

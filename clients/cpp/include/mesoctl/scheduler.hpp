@@ -101,7 +101,11 @@ class Scheduler {
   [[nodiscard]] std::string framework_id() const;
   [[nodiscard]] bool is_closed() const;
 
+  /// Kills a task. Its terminal state arrives as an Update. The scheduler repeats the kill after a failover, and when
+  /// an unreachable or lost task runs again.
   void kill(const std::string& task_id);
+  /// Kills a task, and replaces the grace period of its `kill_policy`.
+  void kill(const std::string& task_id, std::chrono::nanoseconds grace_period);
   /// Stops offers for the roles, by default all. It remains in effect after a failover.
   void suppress(const std::vector<std::string>& roles = {});
   /// Resumes offers and clears the filters of the roles, by default all.

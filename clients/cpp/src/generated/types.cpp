@@ -260,60 +260,14 @@ Json ValueRange::to_json() const { return detail::Writer(extra).field("begin", b
 ValueRange ValueRange::from_json(const Json& json) { ValueRange v; detail::Reader(json, "ValueRange").field("begin", v.begin).field("end", v.end).finish(v.extra); return v; }
 Json ValueRanges::to_json() const { return detail::Writer(extra).repeated("range", range).finish(); }
 ValueRanges ValueRanges::from_json(const Json& json) { ValueRanges v; detail::Reader(json, "ValueRanges").repeated("range", v.range).finish(v.extra); return v; }
-Json ValueText::to_json() const { return detail::Writer(extra).field("value", value).finish(); }
-ValueText ValueText::from_json(const Json& json) { ValueText v; detail::Reader(json, "ValueText").field("value", v.value).finish(v.extra); return v; }
 Json ValueSet::to_json() const { return detail::Writer(extra).repeated("item", item).finish(); }
 ValueSet ValueSet::from_json(const Json& json) { ValueSet v; detail::Reader(json, "ValueSet").repeated("item", v.item).finish(v.extra); return v; }
-Json Attribute::to_json() const { return detail::Writer(extra).field("name", name).field("type", type).field("scalar", scalar).field("ranges", ranges).field("text", text).field("set", set).finish(); }
-Attribute Attribute::from_json(const Json& json) { Attribute v; detail::Reader(json, "Attribute").field("name", v.name).field("type", v.type).field("scalar", v.scalar).field("ranges", v.ranges).field("text", v.text).field("set", v.set).finish(v.extra); return v; }
-Json AttributeConstraintSelector::to_json() const { return detail::Writer(extra).field("pseudoattribute_type", pseudoattribute_type).field("attribute_name", attribute_name).finish(); }
-AttributeConstraintSelector AttributeConstraintSelector::from_json(const Json& json) { AttributeConstraintSelector v; detail::Reader(json, "AttributeConstraintSelector").field("pseudoattribute_type", v.pseudoattribute_type).field("attribute_name", v.attribute_name).finish(v.extra); return v; }
-Json AttributeConstraintPredicateExists::to_json() const { return detail::Writer(extra).finish(); }
-AttributeConstraintPredicateExists AttributeConstraintPredicateExists::from_json(const Json& json) { AttributeConstraintPredicateExists v; detail::Reader(json, "AttributeConstraintPredicateExists").finish(v.extra); return v; }
-Json AttributeConstraintPredicateNotExists::to_json() const { return detail::Writer(extra).finish(); }
-AttributeConstraintPredicateNotExists AttributeConstraintPredicateNotExists::from_json(const Json& json) { AttributeConstraintPredicateNotExists v; detail::Reader(json, "AttributeConstraintPredicateNotExists").finish(v.extra); return v; }
-Json AttributeConstraintPredicateTextEquals::to_json() const { return detail::Writer(extra).field("value", value).finish(); }
-AttributeConstraintPredicateTextEquals AttributeConstraintPredicateTextEquals::from_json(const Json& json) { AttributeConstraintPredicateTextEquals v; detail::Reader(json, "AttributeConstraintPredicateTextEquals").field("value", v.value).finish(v.extra); return v; }
-Json AttributeConstraintPredicateTextNotEquals::to_json() const { return detail::Writer(extra).field("value", value).finish(); }
-AttributeConstraintPredicateTextNotEquals AttributeConstraintPredicateTextNotEquals::from_json(const Json& json) { AttributeConstraintPredicateTextNotEquals v; detail::Reader(json, "AttributeConstraintPredicateTextNotEquals").field("value", v.value).finish(v.extra); return v; }
-Json AttributeConstraintPredicateTextMatches::to_json() const { return detail::Writer(extra).field("regex", regex).finish(); }
-AttributeConstraintPredicateTextMatches AttributeConstraintPredicateTextMatches::from_json(const Json& json) { AttributeConstraintPredicateTextMatches v; detail::Reader(json, "AttributeConstraintPredicateTextMatches").field("regex", v.regex).finish(v.extra); return v; }
-Json AttributeConstraintPredicateTextNotMatches::to_json() const { return detail::Writer(extra).field("regex", regex).finish(); }
-AttributeConstraintPredicateTextNotMatches AttributeConstraintPredicateTextNotMatches::from_json(const Json& json) { AttributeConstraintPredicateTextNotMatches v; detail::Reader(json, "AttributeConstraintPredicateTextNotMatches").field("regex", v.regex).finish(v.extra); return v; }
-Json AttributeConstraintPredicate::to_json() const { return detail::Writer(extra).field("exists", exists).field("not_exists", not_exists).field("text_equals", text_equals).field("text_not_equals", text_not_equals).field("text_matches", text_matches).field("text_not_matches", text_not_matches).finish(); }
-AttributeConstraintPredicate AttributeConstraintPredicate::from_json(const Json& json) { AttributeConstraintPredicate v; detail::Reader(json, "AttributeConstraintPredicate").field("exists", v.exists).field("not_exists", v.not_exists).field("text_equals", v.text_equals).field("text_not_equals", v.text_not_equals).field("text_matches", v.text_matches).field("text_not_matches", v.text_not_matches).finish(v.extra); return v; }
-Json AttributeConstraint::to_json() const { return detail::Writer(extra).field("selector", selector).field("predicate", predicate).finish(); }
-AttributeConstraint AttributeConstraint::from_json(const Json& json) { AttributeConstraint v; detail::Reader(json, "AttributeConstraint").field("selector", v.selector).field("predicate", v.predicate).finish(v.extra); return v; }
-Json FrameworkID::to_json() const { return detail::Writer(extra).field("value", value).finish(); }
-FrameworkID FrameworkID::from_json(const Json& json) { FrameworkID v; detail::Reader(json, "FrameworkID").field("value", v.value).finish(v.extra); return v; }
-Json FrameworkInfoCapability::to_json() const { return detail::Writer(extra).field("type", type).finish(); }
-FrameworkInfoCapability FrameworkInfoCapability::from_json(const Json& json) { FrameworkInfoCapability v; detail::Reader(json, "FrameworkInfoCapability").field("type", v.type).finish(v.extra); return v; }
+Json ResourceDiskInfoPersistence::to_json() const { return detail::Writer(extra).field("id", id).field("principal", principal).finish(); }
+ResourceDiskInfoPersistence ResourceDiskInfoPersistence::from_json(const Json& json) { ResourceDiskInfoPersistence v; detail::Reader(json, "ResourceDiskInfoPersistence").field("id", v.id).field("principal", v.principal).finish(v.extra); return v; }
 Json Label::to_json() const { return detail::Writer(extra).field("key", key).field("value", value).finish(); }
 Label Label::from_json(const Json& json) { Label v; detail::Reader(json, "Label").field("key", v.key).field("value", v.value).finish(v.extra); return v; }
 Json Labels::to_json() const { return detail::Writer(extra).repeated("labels", labels).finish(); }
 Labels Labels::from_json(const Json& json) { Labels v; detail::Reader(json, "Labels").repeated("labels", v.labels).finish(v.extra); return v; }
-Json OfferFiltersResourceQuantities::to_json() const { return detail::Writer(extra).repeated("quantities", quantities).finish(); }
-OfferFiltersResourceQuantities OfferFiltersResourceQuantities::from_json(const Json& json) { OfferFiltersResourceQuantities v; detail::Reader(json, "OfferFiltersResourceQuantities").repeated("quantities", v.quantities).finish(v.extra); return v; }
-Json OfferFiltersMinAllocatableResources::to_json() const { return detail::Writer(extra).repeated("quantities", quantities).finish(); }
-OfferFiltersMinAllocatableResources OfferFiltersMinAllocatableResources::from_json(const Json& json) { OfferFiltersMinAllocatableResources v; detail::Reader(json, "OfferFiltersMinAllocatableResources").repeated("quantities", v.quantities).finish(v.extra); return v; }
-Json OfferFilters::to_json() const { return detail::Writer(extra).field("min_allocatable_resources", min_allocatable_resources).finish(); }
-OfferFilters OfferFilters::from_json(const Json& json) { OfferFilters v; detail::Reader(json, "OfferFilters").field("min_allocatable_resources", v.min_allocatable_resources).finish(v.extra); return v; }
-Json FrameworkInfo::to_json() const { return detail::Writer(extra).field("user", user).field("name", name).field("id", id).field("failover_timeout", failover_timeout).field("checkpoint", checkpoint).field("role", role).field("hostname", hostname).field("principal", principal).field("webui_url", webui_url).repeated("capabilities", capabilities).field("labels", labels).repeated("roles", roles).repeated("offer_filters", offer_filters).finish(); }
-FrameworkInfo FrameworkInfo::from_json(const Json& json) { FrameworkInfo v; detail::Reader(json, "FrameworkInfo").field("user", v.user).field("name", v.name).field("id", v.id).field("failover_timeout", v.failover_timeout).field("checkpoint", v.checkpoint).field("role", v.role).field("hostname", v.hostname).field("principal", v.principal).field("webui_url", v.webui_url).repeated("capabilities", v.capabilities).field("labels", v.labels).repeated("roles", v.roles).repeated("offer_filters", v.offer_filters).finish(v.extra); return v; }
-Json OfferConstraintsRoleConstraintsGroup::to_json() const { return detail::Writer(extra).repeated("attribute_constraints", attribute_constraints).finish(); }
-OfferConstraintsRoleConstraintsGroup OfferConstraintsRoleConstraintsGroup::from_json(const Json& json) { OfferConstraintsRoleConstraintsGroup v; detail::Reader(json, "OfferConstraintsRoleConstraintsGroup").repeated("attribute_constraints", v.attribute_constraints).finish(v.extra); return v; }
-Json OfferConstraintsRoleConstraints::to_json() const { return detail::Writer(extra).repeated("groups", groups).finish(); }
-OfferConstraintsRoleConstraints OfferConstraintsRoleConstraints::from_json(const Json& json) { OfferConstraintsRoleConstraints v; detail::Reader(json, "OfferConstraintsRoleConstraints").repeated("groups", v.groups).finish(v.extra); return v; }
-Json OfferConstraints::to_json() const { return detail::Writer(extra).repeated("role_constraints", role_constraints).finish(); }
-OfferConstraints OfferConstraints::from_json(const Json& json) { OfferConstraints v; detail::Reader(json, "OfferConstraints").repeated("role_constraints", v.role_constraints).finish(v.extra); return v; }
-Json CallSubscribe::to_json() const { return detail::Writer(extra).field("framework_info", framework_info).repeated("suppressed_roles", suppressed_roles).field("offer_constraints", offer_constraints).finish(); }
-CallSubscribe CallSubscribe::from_json(const Json& json) { CallSubscribe v; detail::Reader(json, "CallSubscribe").field("framework_info", v.framework_info).repeated("suppressed_roles", v.suppressed_roles).field("offer_constraints", v.offer_constraints).finish(v.extra); return v; }
-Json OfferID::to_json() const { return detail::Writer(extra).field("value", value).finish(); }
-OfferID OfferID::from_json(const Json& json) { OfferID v; detail::Reader(json, "OfferID").field("value", v.value).finish(v.extra); return v; }
-Json TaskID::to_json() const { return detail::Writer(extra).field("value", value).finish(); }
-TaskID TaskID::from_json(const Json& json) { TaskID v; detail::Reader(json, "TaskID").field("value", v.value).finish(v.extra); return v; }
-Json ResourceDiskInfoPersistence::to_json() const { return detail::Writer(extra).field("id", id).field("principal", principal).finish(); }
-ResourceDiskInfoPersistence ResourceDiskInfoPersistence::from_json(const Json& json) { ResourceDiskInfoPersistence v; detail::Reader(json, "ResourceDiskInfoPersistence").field("id", v.id).field("principal", v.principal).finish(v.extra); return v; }
 Json ImageAppc::to_json() const { return detail::Writer(extra).field("name", name).field("id", id).field("labels", labels).finish(); }
 ImageAppc ImageAppc::from_json(const Json& json) { ImageAppc v; detail::Reader(json, "ImageAppc").field("name", v.name).field("id", v.id).field("labels", v.labels).finish(v.extra); return v; }
 Json Credential::to_json() const { return detail::Writer(extra).field("principal", principal).field("secret", secret).finish(); }
@@ -376,6 +330,62 @@ Json ResourceProviderID::to_json() const { return detail::Writer(extra).field("v
 ResourceProviderID ResourceProviderID::from_json(const Json& json) { ResourceProviderID v; detail::Reader(json, "ResourceProviderID").field("value", v.value).finish(v.extra); return v; }
 Json Resource::to_json() const { return detail::Writer(extra).field("name", name).field("type", type).field("scalar", scalar).field("ranges", ranges).field("set", set).field("role", role).field("disk", disk).field("reservation", reservation).field("revocable", revocable).field("shared", shared).field("allocation_info", allocation_info).field("provider_id", provider_id).repeated("reservations", reservations).finish(); }
 Resource Resource::from_json(const Json& json) { Resource v; detail::Reader(json, "Resource").field("name", v.name).field("type", v.type).field("scalar", v.scalar).field("ranges", v.ranges).field("set", v.set).field("role", v.role).field("disk", v.disk).field("reservation", v.reservation).field("revocable", v.revocable).field("shared", v.shared).field("allocation_info", v.allocation_info).field("provider_id", v.provider_id).repeated("reservations", v.reservations).finish(v.extra); return v; }
+Json ValueText::to_json() const { return detail::Writer(extra).field("value", value).finish(); }
+ValueText ValueText::from_json(const Json& json) { ValueText v; detail::Reader(json, "ValueText").field("value", v.value).finish(v.extra); return v; }
+Json Attribute::to_json() const { return detail::Writer(extra).field("name", name).field("type", type).field("scalar", scalar).field("ranges", ranges).field("text", text).field("set", set).finish(); }
+Attribute Attribute::from_json(const Json& json) { Attribute v; detail::Reader(json, "Attribute").field("name", v.name).field("type", v.type).field("scalar", v.scalar).field("ranges", v.ranges).field("text", v.text).field("set", v.set).finish(v.extra); return v; }
+Json DomainInfoFaultDomainRegionInfo::to_json() const { return detail::Writer(extra).field("name", name).finish(); }
+DomainInfoFaultDomainRegionInfo DomainInfoFaultDomainRegionInfo::from_json(const Json& json) { DomainInfoFaultDomainRegionInfo v; detail::Reader(json, "DomainInfoFaultDomainRegionInfo").field("name", v.name).finish(v.extra); return v; }
+Json DomainInfoFaultDomainZoneInfo::to_json() const { return detail::Writer(extra).field("name", name).finish(); }
+DomainInfoFaultDomainZoneInfo DomainInfoFaultDomainZoneInfo::from_json(const Json& json) { DomainInfoFaultDomainZoneInfo v; detail::Reader(json, "DomainInfoFaultDomainZoneInfo").field("name", v.name).finish(v.extra); return v; }
+Json DomainInfoFaultDomain::to_json() const { return detail::Writer(extra).field("region", region).field("zone", zone).finish(); }
+DomainInfoFaultDomain DomainInfoFaultDomain::from_json(const Json& json) { DomainInfoFaultDomain v; detail::Reader(json, "DomainInfoFaultDomain").field("region", v.region).field("zone", v.zone).finish(v.extra); return v; }
+Json DomainInfo::to_json() const { return detail::Writer(extra).field("fault_domain", fault_domain).finish(); }
+DomainInfo DomainInfo::from_json(const Json& json) { DomainInfo v; detail::Reader(json, "DomainInfo").field("fault_domain", v.fault_domain).finish(v.extra); return v; }
+Json AgentInfo::to_json() const { return detail::Writer(extra).field("hostname", hostname).repeated("resources", resources).repeated("attributes", attributes).field("id", id).field("port", port).field("domain", domain).finish(); }
+AgentInfo AgentInfo::from_json(const Json& json) { AgentInfo v; detail::Reader(json, "AgentInfo").field("hostname", v.hostname).repeated("resources", v.resources).repeated("attributes", v.attributes).field("id", v.id).field("port", v.port).field("domain", v.domain).finish(v.extra); return v; }
+Json AttributeConstraintSelector::to_json() const { return detail::Writer(extra).field("pseudoattribute_type", pseudoattribute_type).field("attribute_name", attribute_name).finish(); }
+AttributeConstraintSelector AttributeConstraintSelector::from_json(const Json& json) { AttributeConstraintSelector v; detail::Reader(json, "AttributeConstraintSelector").field("pseudoattribute_type", v.pseudoattribute_type).field("attribute_name", v.attribute_name).finish(v.extra); return v; }
+Json AttributeConstraintPredicateExists::to_json() const { return detail::Writer(extra).finish(); }
+AttributeConstraintPredicateExists AttributeConstraintPredicateExists::from_json(const Json& json) { AttributeConstraintPredicateExists v; detail::Reader(json, "AttributeConstraintPredicateExists").finish(v.extra); return v; }
+Json AttributeConstraintPredicateNotExists::to_json() const { return detail::Writer(extra).finish(); }
+AttributeConstraintPredicateNotExists AttributeConstraintPredicateNotExists::from_json(const Json& json) { AttributeConstraintPredicateNotExists v; detail::Reader(json, "AttributeConstraintPredicateNotExists").finish(v.extra); return v; }
+Json AttributeConstraintPredicateTextEquals::to_json() const { return detail::Writer(extra).field("value", value).finish(); }
+AttributeConstraintPredicateTextEquals AttributeConstraintPredicateTextEquals::from_json(const Json& json) { AttributeConstraintPredicateTextEquals v; detail::Reader(json, "AttributeConstraintPredicateTextEquals").field("value", v.value).finish(v.extra); return v; }
+Json AttributeConstraintPredicateTextNotEquals::to_json() const { return detail::Writer(extra).field("value", value).finish(); }
+AttributeConstraintPredicateTextNotEquals AttributeConstraintPredicateTextNotEquals::from_json(const Json& json) { AttributeConstraintPredicateTextNotEquals v; detail::Reader(json, "AttributeConstraintPredicateTextNotEquals").field("value", v.value).finish(v.extra); return v; }
+Json AttributeConstraintPredicateTextMatches::to_json() const { return detail::Writer(extra).field("regex", regex).finish(); }
+AttributeConstraintPredicateTextMatches AttributeConstraintPredicateTextMatches::from_json(const Json& json) { AttributeConstraintPredicateTextMatches v; detail::Reader(json, "AttributeConstraintPredicateTextMatches").field("regex", v.regex).finish(v.extra); return v; }
+Json AttributeConstraintPredicateTextNotMatches::to_json() const { return detail::Writer(extra).field("regex", regex).finish(); }
+AttributeConstraintPredicateTextNotMatches AttributeConstraintPredicateTextNotMatches::from_json(const Json& json) { AttributeConstraintPredicateTextNotMatches v; detail::Reader(json, "AttributeConstraintPredicateTextNotMatches").field("regex", v.regex).finish(v.extra); return v; }
+Json AttributeConstraintPredicate::to_json() const { return detail::Writer(extra).field("exists", exists).field("not_exists", not_exists).field("text_equals", text_equals).field("text_not_equals", text_not_equals).field("text_matches", text_matches).field("text_not_matches", text_not_matches).finish(); }
+AttributeConstraintPredicate AttributeConstraintPredicate::from_json(const Json& json) { AttributeConstraintPredicate v; detail::Reader(json, "AttributeConstraintPredicate").field("exists", v.exists).field("not_exists", v.not_exists).field("text_equals", v.text_equals).field("text_not_equals", v.text_not_equals).field("text_matches", v.text_matches).field("text_not_matches", v.text_not_matches).finish(v.extra); return v; }
+Json AttributeConstraint::to_json() const { return detail::Writer(extra).field("selector", selector).field("predicate", predicate).finish(); }
+AttributeConstraint AttributeConstraint::from_json(const Json& json) { AttributeConstraint v; detail::Reader(json, "AttributeConstraint").field("selector", v.selector).field("predicate", v.predicate).finish(v.extra); return v; }
+Json FrameworkID::to_json() const { return detail::Writer(extra).field("value", value).finish(); }
+FrameworkID FrameworkID::from_json(const Json& json) { FrameworkID v; detail::Reader(json, "FrameworkID").field("value", v.value).finish(v.extra); return v; }
+Json FrameworkInfoCapability::to_json() const { return detail::Writer(extra).field("type", type).finish(); }
+FrameworkInfoCapability FrameworkInfoCapability::from_json(const Json& json) { FrameworkInfoCapability v; detail::Reader(json, "FrameworkInfoCapability").field("type", v.type).finish(v.extra); return v; }
+Json OfferFiltersResourceQuantities::to_json() const { return detail::Writer(extra).repeated("quantities", quantities).finish(); }
+OfferFiltersResourceQuantities OfferFiltersResourceQuantities::from_json(const Json& json) { OfferFiltersResourceQuantities v; detail::Reader(json, "OfferFiltersResourceQuantities").repeated("quantities", v.quantities).finish(v.extra); return v; }
+Json OfferFiltersMinAllocatableResources::to_json() const { return detail::Writer(extra).repeated("quantities", quantities).finish(); }
+OfferFiltersMinAllocatableResources OfferFiltersMinAllocatableResources::from_json(const Json& json) { OfferFiltersMinAllocatableResources v; detail::Reader(json, "OfferFiltersMinAllocatableResources").repeated("quantities", v.quantities).finish(v.extra); return v; }
+Json OfferFilters::to_json() const { return detail::Writer(extra).field("min_allocatable_resources", min_allocatable_resources).finish(); }
+OfferFilters OfferFilters::from_json(const Json& json) { OfferFilters v; detail::Reader(json, "OfferFilters").field("min_allocatable_resources", v.min_allocatable_resources).finish(v.extra); return v; }
+Json FrameworkInfo::to_json() const { return detail::Writer(extra).field("user", user).field("name", name).field("id", id).field("failover_timeout", failover_timeout).field("checkpoint", checkpoint).field("role", role).field("hostname", hostname).field("principal", principal).field("webui_url", webui_url).repeated("capabilities", capabilities).field("labels", labels).repeated("roles", roles).repeated("offer_filters", offer_filters).finish(); }
+FrameworkInfo FrameworkInfo::from_json(const Json& json) { FrameworkInfo v; detail::Reader(json, "FrameworkInfo").field("user", v.user).field("name", v.name).field("id", v.id).field("failover_timeout", v.failover_timeout).field("checkpoint", v.checkpoint).field("role", v.role).field("hostname", v.hostname).field("principal", v.principal).field("webui_url", v.webui_url).repeated("capabilities", v.capabilities).field("labels", v.labels).repeated("roles", v.roles).repeated("offer_filters", v.offer_filters).finish(v.extra); return v; }
+Json OfferConstraintsRoleConstraintsGroup::to_json() const { return detail::Writer(extra).repeated("attribute_constraints", attribute_constraints).finish(); }
+OfferConstraintsRoleConstraintsGroup OfferConstraintsRoleConstraintsGroup::from_json(const Json& json) { OfferConstraintsRoleConstraintsGroup v; detail::Reader(json, "OfferConstraintsRoleConstraintsGroup").repeated("attribute_constraints", v.attribute_constraints).finish(v.extra); return v; }
+Json OfferConstraintsRoleConstraints::to_json() const { return detail::Writer(extra).repeated("groups", groups).finish(); }
+OfferConstraintsRoleConstraints OfferConstraintsRoleConstraints::from_json(const Json& json) { OfferConstraintsRoleConstraints v; detail::Reader(json, "OfferConstraintsRoleConstraints").repeated("groups", v.groups).finish(v.extra); return v; }
+Json OfferConstraints::to_json() const { return detail::Writer(extra).repeated("role_constraints", role_constraints).finish(); }
+OfferConstraints OfferConstraints::from_json(const Json& json) { OfferConstraints v; detail::Reader(json, "OfferConstraints").repeated("role_constraints", v.role_constraints).finish(v.extra); return v; }
+Json CallSubscribe::to_json() const { return detail::Writer(extra).field("framework_info", framework_info).repeated("suppressed_roles", suppressed_roles).field("offer_constraints", offer_constraints).finish(); }
+CallSubscribe CallSubscribe::from_json(const Json& json) { CallSubscribe v; detail::Reader(json, "CallSubscribe").field("framework_info", v.framework_info).repeated("suppressed_roles", v.suppressed_roles).field("offer_constraints", v.offer_constraints).finish(v.extra); return v; }
+Json OfferID::to_json() const { return detail::Writer(extra).field("value", value).finish(); }
+OfferID OfferID::from_json(const Json& json) { OfferID v; detail::Reader(json, "OfferID").field("value", v.value).finish(v.extra); return v; }
+Json TaskID::to_json() const { return detail::Writer(extra).field("value", value).finish(); }
+TaskID TaskID::from_json(const Json& json) { TaskID v; detail::Reader(json, "TaskID").field("value", v.value).finish(v.extra); return v; }
 Json ExecutorID::to_json() const { return detail::Writer(extra).field("value", value).finish(); }
 ExecutorID ExecutorID::from_json(const Json& json) { ExecutorID v; detail::Reader(json, "ExecutorID").field("value", v.value).finish(v.extra); return v; }
 Json CommandInfoURI::to_json() const { return detail::Writer(extra).field("value", value).field("executable", executable).field("extract", extract).field("cache", cache).field("output_file", output_file).finish(); }
@@ -524,14 +534,6 @@ Json ContainerID::to_json() const { return detail::Writer(extra).field("value", 
 ContainerID ContainerID::from_json(const Json& json) { ContainerID v; detail::Reader(json, "ContainerID").field("value", v.value).field("parent", v.parent).finish(v.extra); return v; }
 Json ContainerStatus::to_json() const { return detail::Writer(extra).repeated("network_infos", network_infos).field("cgroup_info", cgroup_info).field("executor_pid", executor_pid).field("container_id", container_id).finish(); }
 ContainerStatus ContainerStatus::from_json(const Json& json) { ContainerStatus v; detail::Reader(json, "ContainerStatus").repeated("network_infos", v.network_infos).field("cgroup_info", v.cgroup_info).field("executor_pid", v.executor_pid).field("container_id", v.container_id).finish(v.extra); return v; }
-Json DomainInfoFaultDomainRegionInfo::to_json() const { return detail::Writer(extra).field("name", name).finish(); }
-DomainInfoFaultDomainRegionInfo DomainInfoFaultDomainRegionInfo::from_json(const Json& json) { DomainInfoFaultDomainRegionInfo v; detail::Reader(json, "DomainInfoFaultDomainRegionInfo").field("name", v.name).finish(v.extra); return v; }
-Json DomainInfoFaultDomainZoneInfo::to_json() const { return detail::Writer(extra).field("name", name).finish(); }
-DomainInfoFaultDomainZoneInfo DomainInfoFaultDomainZoneInfo::from_json(const Json& json) { DomainInfoFaultDomainZoneInfo v; detail::Reader(json, "DomainInfoFaultDomainZoneInfo").field("name", v.name).finish(v.extra); return v; }
-Json DomainInfoFaultDomain::to_json() const { return detail::Writer(extra).field("region", region).field("zone", zone).finish(); }
-DomainInfoFaultDomain DomainInfoFaultDomain::from_json(const Json& json) { DomainInfoFaultDomain v; detail::Reader(json, "DomainInfoFaultDomain").field("region", v.region).field("zone", v.zone).finish(v.extra); return v; }
-Json DomainInfo::to_json() const { return detail::Writer(extra).field("fault_domain", fault_domain).finish(); }
-DomainInfo DomainInfo::from_json(const Json& json) { DomainInfo v; detail::Reader(json, "DomainInfo").field("fault_domain", v.fault_domain).finish(v.extra); return v; }
 Json MasterInfoCapability::to_json() const { return detail::Writer(extra).field("type", type).finish(); }
 MasterInfoCapability MasterInfoCapability::from_json(const Json& json) { MasterInfoCapability v; detail::Reader(json, "MasterInfoCapability").field("type", v.type).finish(v.extra); return v; }
 Json MasterInfo::to_json() const { return detail::Writer(extra).field("id", id).field("ip", ip).field("port", port).field("pid", pid).field("hostname", hostname).field("version", version).field("address", address).field("domain", domain).repeated("capabilities", capabilities).finish(); }

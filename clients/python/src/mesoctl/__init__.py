@@ -57,6 +57,7 @@ __all__ = [
     "EventStream",
     "Executor",
     "ExecutorEvent",
+    "ExecutorSubscription",
     "Failure",
     "InvalidError",
     "InverseOffer",

@@ -41,6 +41,12 @@ class Task:
         self.id = info["task_id"]["value"]
         self.data = base64.b64decode(info.get("data", ""))
         self.is_terminal = False
+        self.kill_grace_seconds = _grace_seconds_of(info)
+        """The time that the task has to stop after `Kill`, or None if the executor may choose.
+
+        It comes from the `kill_policy` of the latest KILL that had one, or else from that of the task.
+        A shutdown limits it to the executor's grace period.
+        """
         self._driver = driver
 
     def __repr__(self) -> str:
@@ -89,7 +95,7 @@ class Launch:
 
 @dataclass(frozen=True)
 class Kill:
-    """A task to stop, and then to report as `killed`. It may arrive twice."""
+    """A task to stop within its `kill_grace_seconds`, and then to report as `killed`. It may arrive twice."""
 
     task: Task
 
@@ -99,6 +105,25 @@ class SchedulerMessage:
     """Data from the scheduler."""
 
     data: bytes
+
+
+@dataclass(frozen=True)
+class ExecutorSubscription:
+    """The contents of the agent's SUBSCRIBED event."""
+
+    executor_info: mesos.ExecutorInfo
+    """The executor's definition, as its scheduler has launched it."""
+    framework_info: mesos.FrameworkInfo
+    """The settings of the executor's framework."""
+    agent_info: mesos.AgentInfo
+    """The agent's id, host name and attributes."""
+    container_id: mesos.ContainerID
+    """The id of the executor's container."""
+
+    @property
+    def data(self) -> bytes:
+        """The scheduler's configuration for the executor, `ExecutorInfo.data`, which may be empty."""
+        return base64.b64decode(self.executor_info.get("data", ""))
 
 
 # A `type` statement would not work with isinstance.
@@ -131,6 +156,7 @@ class Executor(Iterator[ExecutorEvent]):
         self._transport = Transport(Settings(masters=()))
         self._sending, self._state, self._closed = threading.RLock(), threading.Condition(), threading.Event()
         self._stream: Stream | None = None
+        self._subscription: ExecutorSubscription | None = None
         self._live: dict[str, Task] = {}
         self._unacknowledged_tasks: dict[str, object] = {}
         self._unacknowledged_updates: dict[str, object] = {}
@@ -163,6 +189,17 @@ class Executor(Iterator[ExecutorEvent]):
                 raise self._failure
         return None
 
+    def subscription(self) -> ExecutorSubscription:
+        """Return what the agent sent at the latest subscription, and wait for the first one.
+
+        Raises the error of a failed subscription, or ConflictError if the executor was shut down before it.
+        """
+        with self._state:
+            self._state.wait_for(lambda: self._subscription or self._is_ending or self._closed.is_set())
+            if self._subscription is None:
+                raise self._failure or ConflictError("Cannot read the subscription: the executor was shut down first.")
+            return self._subscription
+
     def message(self, data: bytes) -> None:
         """Send data to the scheduler. Delivery is not guaranteed, so results belong in updates."""
         message = {"data": base64.b64encode(data).decode()}
@@ -179,6 +216,7 @@ class Executor(Iterator[ExecutorEvent]):
         with self._state:
             self._state.wait_for(is_done, self._grace_seconds)
             self._closed.set()
+            self._state.notify_all()
         self._queue.put(None)
         self._disconnect()
 
@@ -263,6 +301,9 @@ class Executor(Iterator[ExecutorEvent]):
 
     def _receive(self, event: Mapping[str, Any]) -> None:
         match event:
+            case {"type": "SUBSCRIBED", "subscribed": body}:
+                keys = ("executor_info", "framework_info", "agent_info", "container_id")
+                self._subscription = ExecutorSubscription(*(body.get(key, {}) for key in keys))
             case {"launch_group": {"task_group": {"tasks": tasks}}}:
                 for info in tasks:
                     self._receive({"launch": {"task": info}})
@@ -271,7 +312,9 @@ class Executor(Iterator[ExecutorEvent]):
                 self._live[task.id] = task
                 self._unacknowledged_tasks[task.id] = {key: info[key] for key in info if key != "data"}
                 self._queue.put(Launch(task))
-            case {"kill": {"task_id": {"value": task_id}}} if task_id in self._live:
+            case {"kill": {"task_id": {"value": task_id}} as kill} if task_id in self._live:
+                if (seconds := _grace_seconds_of(kill)) is not None:
+                    self._live[task_id].kill_grace_seconds = seconds
                 self._queue.put(Kill(self._live[task_id]))
             case {"acknowledged": receipt} if self._unacknowledged_updates.pop(receipt["uuid"], None):
                 self._unacknowledged_tasks.pop(receipt["task_id"]["value"], None)
@@ -279,11 +322,19 @@ class Executor(Iterator[ExecutorEvent]):
                 self._queue.put(SchedulerMessage(base64.b64decode(data)))
             case {"type": "SHUTDOWN"} if not self._is_ending:
                 self._is_ending = True
+                for task in self._live.values():
+                    if task.kill_grace_seconds is None or task.kill_grace_seconds > self._grace_seconds:
+                        task.kill_grace_seconds = self._grace_seconds
                 for last in [*map(Kill, self._live.values()), None]:
                     self._queue.put(last)
             case {"error": {"message": message}}:
                 raise ConflictError(f"The agent closed the subscription: {message}")
         self._state.notify_all()
+
+
+def _grace_seconds_of(message: Mapping[str, Any]) -> float | None:
+    period = message.get("kill_policy", {}).get("grace_period")
+    return None if period is None else int(period["nanoseconds"]) / 1e9
 
 
 def _read_seconds(env: Mapping[str, str], name: str, default: str) -> float:

@@ -139,7 +139,12 @@ def command_task(
 def executor_info(
     executor_id: str, command: str | Sequence[str], /, *, cpus: float = 0.1, mem: float = 128, **fields: Any
 ) -> mesos.ExecutorInfo:
-    """Describe a custom executor for `Offer.take`. `fields` extend the `ExecutorInfo` as in `command_task`."""
+    """Describe a custom executor for `Offer.take`. `fields` extend the `ExecutorInfo` as in `command_task`.
+
+    The executor reads the bytes in `data=` from `Executor.subscription`. A string must be in base64.
+    """
+    if isinstance(fields.get("data"), bytes):
+        fields["data"] = base64.b64encode(fields["data"]).decode()
     fields["command"] = _to_command(command) | fields.get("command", {})
     resources = scalars({"cpus": cpus, "mem": mem})
     return cast(mesos.ExecutorInfo, {"executor_id": {"value": executor_id}, "resources": resources, **fields})

@@ -22,6 +22,7 @@ from .connection import Connection
 from .errors import ConflictError, DeniedError, InvalidError, OutcomeUnknownError, UnavailableError
 from .events import SchedulerEvent
 from .offers import scalars
+from .pending_kills import PendingKills
 from .running_executors import RunningExecutors
 from .store import StoreLease
 from .subscription import Subscription
@@ -58,7 +59,7 @@ class Scheduler(Iterator[SchedulerEvent]):
         self._constraints: mesos.OfferConstraints = {}
         self._suppressed: frozenset[str] = frozenset()
         self._tasks = dict(tasks)
-        self._kills: dict[str, mesos.Call] = {}
+        self._kills = PendingKills()
         self._unconfirmed: set[str] = set()
         self._reconcile_at = math.inf
         self._reconcile_seconds = _MIN_RECONCILE_SECONDS
@@ -126,15 +127,23 @@ class Scheduler(Iterator[SchedulerEvent]):
         return None
 
     def kill(self, task_id: str, *, grace_seconds: float | None = None) -> None:
-        """Kill a task, also across a failover. Its terminal state arrives as an update."""
+        """Kill a task. Its terminal state arrives as an update.
+
+        The scheduler repeats the kill after a failover, and when an unreachable or lost task runs again.
+        `grace_seconds` replaces the grace period of the task's `kill_policy`.
+        """
+        policy: mesos.KillPolicy | None = None
+        if grace_seconds is not None:
+            policy = {"grace_period": {"nanoseconds": round(grace_seconds * 1e9)}}
         with self._lock:
             self._send_launch_of(task_id)
-            self._tasks.setdefault(task_id, None)
-            kill = cast(mesos.CallKill, self._identify(task_id))
-            if grace_seconds is not None:
-                kill["kill_policy"] = {"grace_period": {"nanoseconds": round(grace_seconds * 1e9)}}
-            self._kills[task_id] = {"type": "KILL", "kill": kill}
-            self._send(self._kills[task_id])
+            if task_id not in self._tasks:
+                # A new leader may drop the KILL without a response, and nothing else would reconcile this task.
+                self._tasks[task_id] = None
+                self._reconcile_later(task_id)
+                self._queue.put(None)
+            self._kills.add(task_id, policy)
+            self._send_kill(task_id)
 
     def suppress(self, *roles: str) -> None:
         """Stop the offers for these roles, by default for all. This outlasts failovers."""
@@ -258,6 +267,12 @@ class Scheduler(Iterator[SchedulerEvent]):
             if offer._launches(task_id):
                 offer._answer_if_due()
 
+    def _send_kill(self, task_id: str) -> None:
+        kill = cast(mesos.CallKill, self._identify(task_id))
+        if policy := self._kills.policy_of(task_id):
+            kill["kill_policy"] = policy
+        self._send({"type": "KILL", "kill": kill})
+
     def _send(self, call: mesos.Call) -> None:
         """Send a call whose loss the next subscription repairs."""
         with self._lock, suppress(UnavailableError, OutcomeUnknownError):
@@ -268,6 +283,8 @@ class Scheduler(Iterator[SchedulerEvent]):
     def _send_once(self, call: mesos.Call) -> None:
         launched = {task: agent for task, agent in _launches(call) if task not in self._tasks}
         self._tasks |= launched
+        for task_id, _ in _launches(call):
+            self._kills.forget(task_id)  # The kill was meant for an earlier task with this id.
         if self._subscription is None or self._subscription.ended.is_set():
             raise UnavailableError(f"Cannot send {call['type']}: no leading master is reachable.")
         try:
@@ -292,28 +309,36 @@ class Scheduler(Iterator[SchedulerEvent]):
                 case events.Offer() | events.InverseOffer() if subscription.ended.is_set():
                     return False
                 case events.Subscribed():
-                    self._unconfirmed = set(self._tasks)
+                    self._unconfirmed = {*self._tasks, *self._kills.lost}
                     self._reconcile_at, self._reconcile_seconds = 0, _MIN_RECONCILE_SECONDS
                 case events.Failure(str(agent_id), executor_id):
                     self._executors.forget(agent_id, executor_id)
                 case events.Update(task_id, _, status) if _precedes_result(status):
                     # Only a later reconciliation would report the loss of the agent.
                     if task_id in self._tasks:
-                        self._unconfirmed.add(task_id)
-                        self._reconcile_at = min(self._reconcile_at, time.monotonic() + self._reconcile_seconds)
+                        self._reconcile_later(task_id)
                     return False
-                case events.Update(task_id, _, status):
-                    if event.is_terminal:
-                        self._tasks.pop(task_id, None)
-                        self._kills.pop(task_id, None)
-                    elif "agent_id" in status:
-                        self._tasks[task_id] = status["agent_id"]["value"]
-                    # A new leader drops a KILL until it knows the task.
-                    if task_id in self._unconfirmed and task_id in self._kills:
-                        self._send(self._kills[task_id])
-                    self._unconfirmed.discard(task_id)
+                case events.Update() if not self._record_update(event):
+                    return False
             self._current = event
             return True
+
+    def _record_update(self, update: events.Update) -> bool:
+        """Return False if the update only confirms the loss of a task that was reconciled for its pending kill."""
+        task_id, status = update.task_id, update.status
+        was_unconfirmed, was_tracked = task_id in self._unconfirmed, task_id in self._tasks
+        self._unconfirmed.discard(task_id)
+        if update.is_terminal:
+            self._tasks.pop(task_id, None)
+        elif "agent_id" in status:
+            self._tasks[task_id] = status["agent_id"]["value"]
+        if self._kills.on_update(update, was_unconfirmed=was_unconfirmed):
+            self._send_kill(task_id)
+        return was_tracked or not was_unconfirmed or not update.is_terminal or "uuid" in status
+
+    def _reconcile_later(self, task_id: str) -> None:
+        self._unconfirmed.add(task_id)
+        self._reconcile_at = min(self._reconcile_at, time.monotonic() + self._reconcile_seconds)
 
     def _finish_event(self) -> None:
         with self._lock:

@@ -50,268 +50,11 @@ struct ValueRanges {
   static ValueRanges from_json(const Json& json);
 };
 
-struct ValueText {
-  std::string value{};
-  Json extra{};  ///< The fields that this release does not know.
-  [[nodiscard]] Json to_json() const;
-  static ValueText from_json(const Json& json);
-};
-
 struct ValueSet {
   std::vector<std::string> item{};
   Json extra{};  ///< The fields that this release does not know.
   [[nodiscard]] Json to_json() const;
   static ValueSet from_json(const Json& json);
-};
-
-struct Attribute {
-  std::string name{};
-  /// See ValueType.
-  std::string type{};
-  Box<ValueScalar> scalar{};
-  Box<ValueRanges> ranges{};
-  Box<ValueText> text{};
-  Box<ValueSet> set{};
-  Json extra{};  ///< The fields that this release does not know.
-  [[nodiscard]] Json to_json() const;
-  static Attribute from_json(const Json& json);
-};
-
-struct AttributeConstraintSelectorPseudoattributeType {
-  static constexpr auto kUnknown = "UNKNOWN";
-  static constexpr auto kHostname = "HOSTNAME";
-  static constexpr auto kRegion = "REGION";
-  static constexpr auto kZone = "ZONE";
-};
-
-struct AttributeConstraintSelector {
-  /// See AttributeConstraintSelectorPseudoattributeType.
-  std::optional<std::string> pseudoattribute_type{};
-  std::optional<std::string> attribute_name{};
-  Json extra{};  ///< The fields that this release does not know.
-  [[nodiscard]] Json to_json() const;
-  static AttributeConstraintSelector from_json(const Json& json);
-};
-
-struct AttributeConstraintPredicateExists {
-  Json extra{};  ///< The fields that this release does not know.
-  [[nodiscard]] Json to_json() const;
-  static AttributeConstraintPredicateExists from_json(const Json& json);
-};
-
-struct AttributeConstraintPredicateNotExists {
-  Json extra{};  ///< The fields that this release does not know.
-  [[nodiscard]] Json to_json() const;
-  static AttributeConstraintPredicateNotExists from_json(const Json& json);
-};
-
-struct AttributeConstraintPredicateTextEquals {
-  std::string value{};
-  Json extra{};  ///< The fields that this release does not know.
-  [[nodiscard]] Json to_json() const;
-  static AttributeConstraintPredicateTextEquals from_json(const Json& json);
-};
-
-struct AttributeConstraintPredicateTextNotEquals {
-  std::string value{};
-  Json extra{};  ///< The fields that this release does not know.
-  [[nodiscard]] Json to_json() const;
-  static AttributeConstraintPredicateTextNotEquals from_json(const Json& json);
-};
-
-struct AttributeConstraintPredicateTextMatches {
-  std::string regex{};
-  Json extra{};  ///< The fields that this release does not know.
-  [[nodiscard]] Json to_json() const;
-  static AttributeConstraintPredicateTextMatches from_json(const Json& json);
-};
-
-struct AttributeConstraintPredicateTextNotMatches {
-  std::string regex{};
-  Json extra{};  ///< The fields that this release does not know.
-  [[nodiscard]] Json to_json() const;
-  static AttributeConstraintPredicateTextNotMatches from_json(const Json& json);
-};
-
-struct AttributeConstraintPredicate {
-  Box<AttributeConstraintPredicateExists> exists{};
-  Box<AttributeConstraintPredicateNotExists> not_exists{};
-  Box<AttributeConstraintPredicateTextEquals> text_equals{};
-  Box<AttributeConstraintPredicateTextNotEquals> text_not_equals{};
-  Box<AttributeConstraintPredicateTextMatches> text_matches{};
-  Box<AttributeConstraintPredicateTextNotMatches> text_not_matches{};
-  Json extra{};  ///< The fields that this release does not know.
-  [[nodiscard]] Json to_json() const;
-  static AttributeConstraintPredicate from_json(const Json& json);
-};
-
-struct AttributeConstraint {
-  AttributeConstraintSelector selector{};
-  AttributeConstraintPredicate predicate{};
-  Json extra{};  ///< The fields that this release does not know.
-  [[nodiscard]] Json to_json() const;
-  static AttributeConstraint from_json(const Json& json);
-};
-
-struct FrameworkID {
-  std::string value{};
-  Json extra{};  ///< The fields that this release does not know.
-  [[nodiscard]] Json to_json() const;
-  static FrameworkID from_json(const Json& json);
-};
-
-struct CallType {
-  static constexpr auto kUnknown = "UNKNOWN";
-  static constexpr auto kSubscribe = "SUBSCRIBE";
-  static constexpr auto kTeardown = "TEARDOWN";
-  static constexpr auto kAccept = "ACCEPT";
-  static constexpr auto kDecline = "DECLINE";
-  static constexpr auto kAcceptInverseOffers = "ACCEPT_INVERSE_OFFERS";
-  static constexpr auto kDeclineInverseOffers = "DECLINE_INVERSE_OFFERS";
-  static constexpr auto kRevive = "REVIVE";
-  static constexpr auto kKill = "KILL";
-  static constexpr auto kShutdown = "SHUTDOWN";
-  static constexpr auto kAcknowledge = "ACKNOWLEDGE";
-  static constexpr auto kAcknowledgeOperationStatus = "ACKNOWLEDGE_OPERATION_STATUS";
-  static constexpr auto kReconcile = "RECONCILE";
-  static constexpr auto kReconcileOperations = "RECONCILE_OPERATIONS";
-  static constexpr auto kMessage = "MESSAGE";
-  static constexpr auto kRequest = "REQUEST";
-  static constexpr auto kSuppress = "SUPPRESS";
-  static constexpr auto kUpdateFramework = "UPDATE_FRAMEWORK";
-};
-
-struct FrameworkInfoCapabilityType {
-  static constexpr auto kUnknown = "UNKNOWN";
-  static constexpr auto kRevocableResources = "REVOCABLE_RESOURCES";
-  static constexpr auto kTaskKillingState = "TASK_KILLING_STATE";
-  static constexpr auto kGpuResources = "GPU_RESOURCES";
-  static constexpr auto kSharedResources = "SHARED_RESOURCES";
-  static constexpr auto kPartitionAware = "PARTITION_AWARE";
-  static constexpr auto kMultiRole = "MULTI_ROLE";
-  static constexpr auto kReservationRefinement = "RESERVATION_REFINEMENT";
-  static constexpr auto kRegionAware = "REGION_AWARE";
-};
-
-struct FrameworkInfoCapability {
-  /// See FrameworkInfoCapabilityType.
-  std::optional<std::string> type{};
-  Json extra{};  ///< The fields that this release does not know.
-  [[nodiscard]] Json to_json() const;
-  static FrameworkInfoCapability from_json(const Json& json);
-};
-
-struct Label {
-  std::string key{};
-  std::optional<std::string> value{};
-  Json extra{};  ///< The fields that this release does not know.
-  [[nodiscard]] Json to_json() const;
-  static Label from_json(const Json& json);
-};
-
-struct Labels {
-  std::vector<Label> labels{};
-  Json extra{};  ///< The fields that this release does not know.
-  [[nodiscard]] Json to_json() const;
-  static Labels from_json(const Json& json);
-};
-
-struct OfferFiltersResourceQuantities {
-  std::map<std::string, ValueScalar> quantities{};
-  Json extra{};  ///< The fields that this release does not know.
-  [[nodiscard]] Json to_json() const;
-  static OfferFiltersResourceQuantities from_json(const Json& json);
-};
-
-struct OfferFiltersMinAllocatableResources {
-  std::vector<OfferFiltersResourceQuantities> quantities{};
-  Json extra{};  ///< The fields that this release does not know.
-  [[nodiscard]] Json to_json() const;
-  static OfferFiltersMinAllocatableResources from_json(const Json& json);
-};
-
-struct OfferFilters {
-  Box<OfferFiltersMinAllocatableResources> min_allocatable_resources{};
-  Json extra{};  ///< The fields that this release does not know.
-  [[nodiscard]] Json to_json() const;
-  static OfferFilters from_json(const Json& json);
-};
-
-struct FrameworkInfo {
-  std::string user{};
-  std::string name{};
-  Box<FrameworkID> id{};
-  std::optional<double> failover_timeout{};
-  std::optional<bool> checkpoint{};
-  std::optional<std::string> role{};
-  std::optional<std::string> hostname{};
-  std::optional<std::string> principal{};
-  std::optional<std::string> webui_url{};
-  std::vector<FrameworkInfoCapability> capabilities{};
-  Box<Labels> labels{};
-  std::vector<std::string> roles{};
-  std::map<std::string, OfferFilters> offer_filters{};
-  Json extra{};  ///< The fields that this release does not know.
-  [[nodiscard]] Json to_json() const;
-  static FrameworkInfo from_json(const Json& json);
-};
-
-struct OfferConstraintsRoleConstraintsGroup {
-  std::vector<AttributeConstraint> attribute_constraints{};
-  Json extra{};  ///< The fields that this release does not know.
-  [[nodiscard]] Json to_json() const;
-  static OfferConstraintsRoleConstraintsGroup from_json(const Json& json);
-};
-
-struct OfferConstraintsRoleConstraints {
-  std::vector<OfferConstraintsRoleConstraintsGroup> groups{};
-  Json extra{};  ///< The fields that this release does not know.
-  [[nodiscard]] Json to_json() const;
-  static OfferConstraintsRoleConstraints from_json(const Json& json);
-};
-
-struct OfferConstraints {
-  std::map<std::string, OfferConstraintsRoleConstraints> role_constraints{};
-  Json extra{};  ///< The fields that this release does not know.
-  [[nodiscard]] Json to_json() const;
-  static OfferConstraints from_json(const Json& json);
-};
-
-struct CallSubscribe {
-  FrameworkInfo framework_info{};
-  std::vector<std::string> suppressed_roles{};
-  Box<OfferConstraints> offer_constraints{};
-  Json extra{};  ///< The fields that this release does not know.
-  [[nodiscard]] Json to_json() const;
-  static CallSubscribe from_json(const Json& json);
-};
-
-struct OfferID {
-  std::string value{};
-  Json extra{};  ///< The fields that this release does not know.
-  [[nodiscard]] Json to_json() const;
-  static OfferID from_json(const Json& json);
-};
-
-struct OfferOperationType {
-  static constexpr auto kUnknown = "UNKNOWN";
-  static constexpr auto kLaunch = "LAUNCH";
-  static constexpr auto kLaunchGroup = "LAUNCH_GROUP";
-  static constexpr auto kReserve = "RESERVE";
-  static constexpr auto kUnreserve = "UNRESERVE";
-  static constexpr auto kCreate = "CREATE";
-  static constexpr auto kDestroy = "DESTROY";
-  static constexpr auto kGrowVolume = "GROW_VOLUME";
-  static constexpr auto kShrinkVolume = "SHRINK_VOLUME";
-  static constexpr auto kCreateDisk = "CREATE_DISK";
-  static constexpr auto kDestroyDisk = "DESTROY_DISK";
-};
-
-struct TaskID {
-  std::string value{};
-  Json extra{};  ///< The fields that this release does not know.
-  [[nodiscard]] Json to_json() const;
-  static TaskID from_json(const Json& json);
 };
 
 struct ResourceDiskInfoPersistence {
@@ -330,6 +73,21 @@ struct VolumeMode {
 struct ImageType {
   static constexpr auto kAppc = "APPC";
   static constexpr auto kDocker = "DOCKER";
+};
+
+struct Label {
+  std::string key{};
+  std::optional<std::string> value{};
+  Json extra{};  ///< The fields that this release does not know.
+  [[nodiscard]] Json to_json() const;
+  static Label from_json(const Json& json);
+};
+
+struct Labels {
+  std::vector<Label> labels{};
+  Json extra{};  ///< The fields that this release does not know.
+  [[nodiscard]] Json to_json() const;
+  static Labels from_json(const Json& json);
 };
 
 struct ImageAppc {
@@ -660,6 +418,289 @@ struct Resource {
   Json extra{};  ///< The fields that this release does not know.
   [[nodiscard]] Json to_json() const;
   static Resource from_json(const Json& json);
+};
+
+struct ValueText {
+  std::string value{};
+  Json extra{};  ///< The fields that this release does not know.
+  [[nodiscard]] Json to_json() const;
+  static ValueText from_json(const Json& json);
+};
+
+struct Attribute {
+  std::string name{};
+  /// See ValueType.
+  std::string type{};
+  Box<ValueScalar> scalar{};
+  Box<ValueRanges> ranges{};
+  Box<ValueText> text{};
+  Box<ValueSet> set{};
+  Json extra{};  ///< The fields that this release does not know.
+  [[nodiscard]] Json to_json() const;
+  static Attribute from_json(const Json& json);
+};
+
+struct DomainInfoFaultDomainRegionInfo {
+  std::string name{};
+  Json extra{};  ///< The fields that this release does not know.
+  [[nodiscard]] Json to_json() const;
+  static DomainInfoFaultDomainRegionInfo from_json(const Json& json);
+};
+
+struct DomainInfoFaultDomainZoneInfo {
+  std::string name{};
+  Json extra{};  ///< The fields that this release does not know.
+  [[nodiscard]] Json to_json() const;
+  static DomainInfoFaultDomainZoneInfo from_json(const Json& json);
+};
+
+struct DomainInfoFaultDomain {
+  DomainInfoFaultDomainRegionInfo region{};
+  DomainInfoFaultDomainZoneInfo zone{};
+  Json extra{};  ///< The fields that this release does not know.
+  [[nodiscard]] Json to_json() const;
+  static DomainInfoFaultDomain from_json(const Json& json);
+};
+
+struct DomainInfo {
+  Box<DomainInfoFaultDomain> fault_domain{};
+  Json extra{};  ///< The fields that this release does not know.
+  [[nodiscard]] Json to_json() const;
+  static DomainInfo from_json(const Json& json);
+};
+
+struct AgentInfo {
+  std::string hostname{};
+  std::vector<Resource> resources{};
+  std::vector<Attribute> attributes{};
+  Box<AgentID> id{};
+  std::optional<std::int64_t> port{};
+  Box<DomainInfo> domain{};
+  Json extra{};  ///< The fields that this release does not know.
+  [[nodiscard]] Json to_json() const;
+  static AgentInfo from_json(const Json& json);
+};
+
+struct AttributeConstraintSelectorPseudoattributeType {
+  static constexpr auto kUnknown = "UNKNOWN";
+  static constexpr auto kHostname = "HOSTNAME";
+  static constexpr auto kRegion = "REGION";
+  static constexpr auto kZone = "ZONE";
+};
+
+struct AttributeConstraintSelector {
+  /// See AttributeConstraintSelectorPseudoattributeType.
+  std::optional<std::string> pseudoattribute_type{};
+  std::optional<std::string> attribute_name{};
+  Json extra{};  ///< The fields that this release does not know.
+  [[nodiscard]] Json to_json() const;
+  static AttributeConstraintSelector from_json(const Json& json);
+};
+
+struct AttributeConstraintPredicateExists {
+  Json extra{};  ///< The fields that this release does not know.
+  [[nodiscard]] Json to_json() const;
+  static AttributeConstraintPredicateExists from_json(const Json& json);
+};
+
+struct AttributeConstraintPredicateNotExists {
+  Json extra{};  ///< The fields that this release does not know.
+  [[nodiscard]] Json to_json() const;
+  static AttributeConstraintPredicateNotExists from_json(const Json& json);
+};
+
+struct AttributeConstraintPredicateTextEquals {
+  std::string value{};
+  Json extra{};  ///< The fields that this release does not know.
+  [[nodiscard]] Json to_json() const;
+  static AttributeConstraintPredicateTextEquals from_json(const Json& json);
+};
+
+struct AttributeConstraintPredicateTextNotEquals {
+  std::string value{};
+  Json extra{};  ///< The fields that this release does not know.
+  [[nodiscard]] Json to_json() const;
+  static AttributeConstraintPredicateTextNotEquals from_json(const Json& json);
+};
+
+struct AttributeConstraintPredicateTextMatches {
+  std::string regex{};
+  Json extra{};  ///< The fields that this release does not know.
+  [[nodiscard]] Json to_json() const;
+  static AttributeConstraintPredicateTextMatches from_json(const Json& json);
+};
+
+struct AttributeConstraintPredicateTextNotMatches {
+  std::string regex{};
+  Json extra{};  ///< The fields that this release does not know.
+  [[nodiscard]] Json to_json() const;
+  static AttributeConstraintPredicateTextNotMatches from_json(const Json& json);
+};
+
+struct AttributeConstraintPredicate {
+  Box<AttributeConstraintPredicateExists> exists{};
+  Box<AttributeConstraintPredicateNotExists> not_exists{};
+  Box<AttributeConstraintPredicateTextEquals> text_equals{};
+  Box<AttributeConstraintPredicateTextNotEquals> text_not_equals{};
+  Box<AttributeConstraintPredicateTextMatches> text_matches{};
+  Box<AttributeConstraintPredicateTextNotMatches> text_not_matches{};
+  Json extra{};  ///< The fields that this release does not know.
+  [[nodiscard]] Json to_json() const;
+  static AttributeConstraintPredicate from_json(const Json& json);
+};
+
+struct AttributeConstraint {
+  AttributeConstraintSelector selector{};
+  AttributeConstraintPredicate predicate{};
+  Json extra{};  ///< The fields that this release does not know.
+  [[nodiscard]] Json to_json() const;
+  static AttributeConstraint from_json(const Json& json);
+};
+
+struct FrameworkID {
+  std::string value{};
+  Json extra{};  ///< The fields that this release does not know.
+  [[nodiscard]] Json to_json() const;
+  static FrameworkID from_json(const Json& json);
+};
+
+struct CallType {
+  static constexpr auto kUnknown = "UNKNOWN";
+  static constexpr auto kSubscribe = "SUBSCRIBE";
+  static constexpr auto kTeardown = "TEARDOWN";
+  static constexpr auto kAccept = "ACCEPT";
+  static constexpr auto kDecline = "DECLINE";
+  static constexpr auto kAcceptInverseOffers = "ACCEPT_INVERSE_OFFERS";
+  static constexpr auto kDeclineInverseOffers = "DECLINE_INVERSE_OFFERS";
+  static constexpr auto kRevive = "REVIVE";
+  static constexpr auto kKill = "KILL";
+  static constexpr auto kShutdown = "SHUTDOWN";
+  static constexpr auto kAcknowledge = "ACKNOWLEDGE";
+  static constexpr auto kAcknowledgeOperationStatus = "ACKNOWLEDGE_OPERATION_STATUS";
+  static constexpr auto kReconcile = "RECONCILE";
+  static constexpr auto kReconcileOperations = "RECONCILE_OPERATIONS";
+  static constexpr auto kMessage = "MESSAGE";
+  static constexpr auto kRequest = "REQUEST";
+  static constexpr auto kSuppress = "SUPPRESS";
+  static constexpr auto kUpdateFramework = "UPDATE_FRAMEWORK";
+};
+
+struct FrameworkInfoCapabilityType {
+  static constexpr auto kUnknown = "UNKNOWN";
+  static constexpr auto kRevocableResources = "REVOCABLE_RESOURCES";
+  static constexpr auto kTaskKillingState = "TASK_KILLING_STATE";
+  static constexpr auto kGpuResources = "GPU_RESOURCES";
+  static constexpr auto kSharedResources = "SHARED_RESOURCES";
+  static constexpr auto kPartitionAware = "PARTITION_AWARE";
+  static constexpr auto kMultiRole = "MULTI_ROLE";
+  static constexpr auto kReservationRefinement = "RESERVATION_REFINEMENT";
+  static constexpr auto kRegionAware = "REGION_AWARE";
+};
+
+struct FrameworkInfoCapability {
+  /// See FrameworkInfoCapabilityType.
+  std::optional<std::string> type{};
+  Json extra{};  ///< The fields that this release does not know.
+  [[nodiscard]] Json to_json() const;
+  static FrameworkInfoCapability from_json(const Json& json);
+};
+
+struct OfferFiltersResourceQuantities {
+  std::map<std::string, ValueScalar> quantities{};
+  Json extra{};  ///< The fields that this release does not know.
+  [[nodiscard]] Json to_json() const;
+  static OfferFiltersResourceQuantities from_json(const Json& json);
+};
+
+struct OfferFiltersMinAllocatableResources {
+  std::vector<OfferFiltersResourceQuantities> quantities{};
+  Json extra{};  ///< The fields that this release does not know.
+  [[nodiscard]] Json to_json() const;
+  static OfferFiltersMinAllocatableResources from_json(const Json& json);
+};
+
+struct OfferFilters {
+  Box<OfferFiltersMinAllocatableResources> min_allocatable_resources{};
+  Json extra{};  ///< The fields that this release does not know.
+  [[nodiscard]] Json to_json() const;
+  static OfferFilters from_json(const Json& json);
+};
+
+struct FrameworkInfo {
+  std::string user{};
+  std::string name{};
+  Box<FrameworkID> id{};
+  std::optional<double> failover_timeout{};
+  std::optional<bool> checkpoint{};
+  std::optional<std::string> role{};
+  std::optional<std::string> hostname{};
+  std::optional<std::string> principal{};
+  std::optional<std::string> webui_url{};
+  std::vector<FrameworkInfoCapability> capabilities{};
+  Box<Labels> labels{};
+  std::vector<std::string> roles{};
+  std::map<std::string, OfferFilters> offer_filters{};
+  Json extra{};  ///< The fields that this release does not know.
+  [[nodiscard]] Json to_json() const;
+  static FrameworkInfo from_json(const Json& json);
+};
+
+struct OfferConstraintsRoleConstraintsGroup {
+  std::vector<AttributeConstraint> attribute_constraints{};
+  Json extra{};  ///< The fields that this release does not know.
+  [[nodiscard]] Json to_json() const;
+  static OfferConstraintsRoleConstraintsGroup from_json(const Json& json);
+};
+
+struct OfferConstraintsRoleConstraints {
+  std::vector<OfferConstraintsRoleConstraintsGroup> groups{};
+  Json extra{};  ///< The fields that this release does not know.
+  [[nodiscard]] Json to_json() const;
+  static OfferConstraintsRoleConstraints from_json(const Json& json);
+};
+
+struct OfferConstraints {
+  std::map<std::string, OfferConstraintsRoleConstraints> role_constraints{};
+  Json extra{};  ///< The fields that this release does not know.
+  [[nodiscard]] Json to_json() const;
+  static OfferConstraints from_json(const Json& json);
+};
+
+struct CallSubscribe {
+  FrameworkInfo framework_info{};
+  std::vector<std::string> suppressed_roles{};
+  Box<OfferConstraints> offer_constraints{};
+  Json extra{};  ///< The fields that this release does not know.
+  [[nodiscard]] Json to_json() const;
+  static CallSubscribe from_json(const Json& json);
+};
+
+struct OfferID {
+  std::string value{};
+  Json extra{};  ///< The fields that this release does not know.
+  [[nodiscard]] Json to_json() const;
+  static OfferID from_json(const Json& json);
+};
+
+struct OfferOperationType {
+  static constexpr auto kUnknown = "UNKNOWN";
+  static constexpr auto kLaunch = "LAUNCH";
+  static constexpr auto kLaunchGroup = "LAUNCH_GROUP";
+  static constexpr auto kReserve = "RESERVE";
+  static constexpr auto kUnreserve = "UNRESERVE";
+  static constexpr auto kCreate = "CREATE";
+  static constexpr auto kDestroy = "DESTROY";
+  static constexpr auto kGrowVolume = "GROW_VOLUME";
+  static constexpr auto kShrinkVolume = "SHRINK_VOLUME";
+  static constexpr auto kCreateDisk = "CREATE_DISK";
+  static constexpr auto kDestroyDisk = "DESTROY_DISK";
+};
+
+struct TaskID {
+  std::string value{};
+  Json extra{};  ///< The fields that this release does not know.
+  [[nodiscard]] Json to_json() const;
+  static TaskID from_json(const Json& json);
 };
 
 struct ExecutorID {
@@ -1478,35 +1519,6 @@ struct ContainerStatus {
   Json extra{};  ///< The fields that this release does not know.
   [[nodiscard]] Json to_json() const;
   static ContainerStatus from_json(const Json& json);
-};
-
-struct DomainInfoFaultDomainRegionInfo {
-  std::string name{};
-  Json extra{};  ///< The fields that this release does not know.
-  [[nodiscard]] Json to_json() const;
-  static DomainInfoFaultDomainRegionInfo from_json(const Json& json);
-};
-
-struct DomainInfoFaultDomainZoneInfo {
-  std::string name{};
-  Json extra{};  ///< The fields that this release does not know.
-  [[nodiscard]] Json to_json() const;
-  static DomainInfoFaultDomainZoneInfo from_json(const Json& json);
-};
-
-struct DomainInfoFaultDomain {
-  DomainInfoFaultDomainRegionInfo region{};
-  DomainInfoFaultDomainZoneInfo zone{};
-  Json extra{};  ///< The fields that this release does not know.
-  [[nodiscard]] Json to_json() const;
-  static DomainInfoFaultDomain from_json(const Json& json);
-};
-
-struct DomainInfo {
-  Box<DomainInfoFaultDomain> fault_domain{};
-  Json extra{};  ///< The fields that this release does not know.
-  [[nodiscard]] Json to_json() const;
-  static DomainInfo from_json(const Json& json);
 };
 
 struct EventType {

@@ -24,118 +24,8 @@ class ValueRange(TypedDict):
 class ValueRanges(TypedDict):
     range: NotRequired[list[ValueRange]]
 
-class ValueText(TypedDict):
-    value: str
-
 class ValueSet(TypedDict):
     item: NotRequired[list[str]]
-
-class Attribute(TypedDict):
-    name: str
-    type: ValueType
-    scalar: NotRequired[ValueScalar]
-    ranges: NotRequired[ValueRanges]
-    text: NotRequired[ValueText]
-    set: NotRequired[ValueSet]
-
-AttributeConstraintSelectorPseudoattributeType: TypeAlias = Literal["UNKNOWN", "HOSTNAME", "REGION", "ZONE"]
-
-class AttributeConstraintSelector(TypedDict):
-    pseudoattribute_type: NotRequired[AttributeConstraintSelectorPseudoattributeType]
-    attribute_name: NotRequired[str]
-
-class AttributeConstraintPredicateExists(TypedDict):
-    pass
-
-class AttributeConstraintPredicateNotExists(TypedDict):
-    pass
-
-class AttributeConstraintPredicateTextEquals(TypedDict):
-    value: str
-
-class AttributeConstraintPredicateTextNotEquals(TypedDict):
-    value: str
-
-class AttributeConstraintPredicateTextMatches(TypedDict):
-    regex: str
-
-class AttributeConstraintPredicateTextNotMatches(TypedDict):
-    regex: str
-
-class AttributeConstraintPredicate(TypedDict):
-    exists: NotRequired[AttributeConstraintPredicateExists]
-    not_exists: NotRequired[AttributeConstraintPredicateNotExists]
-    text_equals: NotRequired[AttributeConstraintPredicateTextEquals]
-    text_not_equals: NotRequired[AttributeConstraintPredicateTextNotEquals]
-    text_matches: NotRequired[AttributeConstraintPredicateTextMatches]
-    text_not_matches: NotRequired[AttributeConstraintPredicateTextNotMatches]
-
-class AttributeConstraint(TypedDict):
-    selector: AttributeConstraintSelector
-    predicate: AttributeConstraintPredicate
-
-class FrameworkID(TypedDict):
-    value: str
-
-CallType: TypeAlias = Literal["UNKNOWN", "SUBSCRIBE", "TEARDOWN", "ACCEPT", "DECLINE", "ACCEPT_INVERSE_OFFERS", "DECLINE_INVERSE_OFFERS", "REVIVE", "KILL", "SHUTDOWN", "ACKNOWLEDGE", "ACKNOWLEDGE_OPERATION_STATUS", "RECONCILE", "RECONCILE_OPERATIONS", "MESSAGE", "REQUEST", "SUPPRESS", "UPDATE_FRAMEWORK"]
-
-FrameworkInfoCapabilityType: TypeAlias = Literal["UNKNOWN", "REVOCABLE_RESOURCES", "TASK_KILLING_STATE", "GPU_RESOURCES", "SHARED_RESOURCES", "PARTITION_AWARE", "MULTI_ROLE", "RESERVATION_REFINEMENT", "REGION_AWARE"]
-
-class FrameworkInfoCapability(TypedDict):
-    type: NotRequired[FrameworkInfoCapabilityType]
-
-class Label(TypedDict):
-    key: str
-    value: NotRequired[str]
-
-class Labels(TypedDict):
-    labels: NotRequired[list[Label]]
-
-class OfferFiltersResourceQuantities(TypedDict):
-    quantities: NotRequired[Mapping[str, ValueScalar]]
-
-class OfferFiltersMinAllocatableResources(TypedDict):
-    quantities: NotRequired[list[OfferFiltersResourceQuantities]]
-
-class OfferFilters(TypedDict):
-    min_allocatable_resources: NotRequired[OfferFiltersMinAllocatableResources]
-
-class FrameworkInfo(TypedDict):
-    user: str
-    name: str
-    id: NotRequired[FrameworkID]
-    failover_timeout: NotRequired[float]
-    checkpoint: NotRequired[bool]
-    role: NotRequired[str]
-    hostname: NotRequired[str]
-    principal: NotRequired[str]
-    webui_url: NotRequired[str]
-    capabilities: NotRequired[list[FrameworkInfoCapability]]
-    labels: NotRequired[Labels]
-    roles: NotRequired[list[str]]
-    offer_filters: NotRequired[Mapping[str, OfferFilters]]
-
-class OfferConstraintsRoleConstraintsGroup(TypedDict):
-    attribute_constraints: NotRequired[list[AttributeConstraint]]
-
-class OfferConstraintsRoleConstraints(TypedDict):
-    groups: NotRequired[list[OfferConstraintsRoleConstraintsGroup]]
-
-class OfferConstraints(TypedDict):
-    role_constraints: NotRequired[Mapping[str, OfferConstraintsRoleConstraints]]
-
-class CallSubscribe(TypedDict):
-    framework_info: FrameworkInfo
-    suppressed_roles: NotRequired[list[str]]
-    offer_constraints: NotRequired[OfferConstraints]
-
-class OfferID(TypedDict):
-    value: str
-
-OfferOperationType: TypeAlias = Literal["UNKNOWN", "LAUNCH", "LAUNCH_GROUP", "RESERVE", "UNRESERVE", "CREATE", "DESTROY", "GROW_VOLUME", "SHRINK_VOLUME", "CREATE_DISK", "DESTROY_DISK"]
-
-class TaskID(TypedDict):
-    value: str
 
 class ResourceDiskInfoPersistence(TypedDict):
     id: str
@@ -144,6 +34,13 @@ class ResourceDiskInfoPersistence(TypedDict):
 VolumeMode: TypeAlias = Literal["RW", "RO"]
 
 ImageType: TypeAlias = Literal["APPC", "DOCKER"]
+
+class Label(TypedDict):
+    key: str
+    value: NotRequired[str]
+
+class Labels(TypedDict):
+    labels: NotRequired[list[Label]]
 
 class ImageAppc(TypedDict):
     name: str
@@ -307,6 +204,130 @@ class Resource(TypedDict):
     allocation_info: NotRequired[ResourceAllocationInfo]
     provider_id: NotRequired[ResourceProviderID]
     reservations: NotRequired[list[ResourceReservationInfo]]
+
+class ValueText(TypedDict):
+    value: str
+
+class Attribute(TypedDict):
+    name: str
+    type: ValueType
+    scalar: NotRequired[ValueScalar]
+    ranges: NotRequired[ValueRanges]
+    text: NotRequired[ValueText]
+    set: NotRequired[ValueSet]
+
+class DomainInfoFaultDomainRegionInfo(TypedDict):
+    name: str
+
+class DomainInfoFaultDomainZoneInfo(TypedDict):
+    name: str
+
+class DomainInfoFaultDomain(TypedDict):
+    region: DomainInfoFaultDomainRegionInfo
+    zone: DomainInfoFaultDomainZoneInfo
+
+class DomainInfo(TypedDict):
+    fault_domain: NotRequired[DomainInfoFaultDomain]
+
+class AgentInfo(TypedDict):
+    hostname: str
+    resources: NotRequired[list[Resource]]
+    attributes: NotRequired[list[Attribute]]
+    id: NotRequired[AgentID]
+    port: NotRequired[int]
+    domain: NotRequired[DomainInfo]
+
+AttributeConstraintSelectorPseudoattributeType: TypeAlias = Literal["UNKNOWN", "HOSTNAME", "REGION", "ZONE"]
+
+class AttributeConstraintSelector(TypedDict):
+    pseudoattribute_type: NotRequired[AttributeConstraintSelectorPseudoattributeType]
+    attribute_name: NotRequired[str]
+
+class AttributeConstraintPredicateExists(TypedDict):
+    pass
+
+class AttributeConstraintPredicateNotExists(TypedDict):
+    pass
+
+class AttributeConstraintPredicateTextEquals(TypedDict):
+    value: str
+
+class AttributeConstraintPredicateTextNotEquals(TypedDict):
+    value: str
+
+class AttributeConstraintPredicateTextMatches(TypedDict):
+    regex: str
+
+class AttributeConstraintPredicateTextNotMatches(TypedDict):
+    regex: str
+
+class AttributeConstraintPredicate(TypedDict):
+    exists: NotRequired[AttributeConstraintPredicateExists]
+    not_exists: NotRequired[AttributeConstraintPredicateNotExists]
+    text_equals: NotRequired[AttributeConstraintPredicateTextEquals]
+    text_not_equals: NotRequired[AttributeConstraintPredicateTextNotEquals]
+    text_matches: NotRequired[AttributeConstraintPredicateTextMatches]
+    text_not_matches: NotRequired[AttributeConstraintPredicateTextNotMatches]
+
+class AttributeConstraint(TypedDict):
+    selector: AttributeConstraintSelector
+    predicate: AttributeConstraintPredicate
+
+class FrameworkID(TypedDict):
+    value: str
+
+CallType: TypeAlias = Literal["UNKNOWN", "SUBSCRIBE", "TEARDOWN", "ACCEPT", "DECLINE", "ACCEPT_INVERSE_OFFERS", "DECLINE_INVERSE_OFFERS", "REVIVE", "KILL", "SHUTDOWN", "ACKNOWLEDGE", "ACKNOWLEDGE_OPERATION_STATUS", "RECONCILE", "RECONCILE_OPERATIONS", "MESSAGE", "REQUEST", "SUPPRESS", "UPDATE_FRAMEWORK"]
+
+FrameworkInfoCapabilityType: TypeAlias = Literal["UNKNOWN", "REVOCABLE_RESOURCES", "TASK_KILLING_STATE", "GPU_RESOURCES", "SHARED_RESOURCES", "PARTITION_AWARE", "MULTI_ROLE", "RESERVATION_REFINEMENT", "REGION_AWARE"]
+
+class FrameworkInfoCapability(TypedDict):
+    type: NotRequired[FrameworkInfoCapabilityType]
+
+class OfferFiltersResourceQuantities(TypedDict):
+    quantities: NotRequired[Mapping[str, ValueScalar]]
+
+class OfferFiltersMinAllocatableResources(TypedDict):
+    quantities: NotRequired[list[OfferFiltersResourceQuantities]]
+
+class OfferFilters(TypedDict):
+    min_allocatable_resources: NotRequired[OfferFiltersMinAllocatableResources]
+
+class FrameworkInfo(TypedDict):
+    user: str
+    name: str
+    id: NotRequired[FrameworkID]
+    failover_timeout: NotRequired[float]
+    checkpoint: NotRequired[bool]
+    role: NotRequired[str]
+    hostname: NotRequired[str]
+    principal: NotRequired[str]
+    webui_url: NotRequired[str]
+    capabilities: NotRequired[list[FrameworkInfoCapability]]
+    labels: NotRequired[Labels]
+    roles: NotRequired[list[str]]
+    offer_filters: NotRequired[Mapping[str, OfferFilters]]
+
+class OfferConstraintsRoleConstraintsGroup(TypedDict):
+    attribute_constraints: NotRequired[list[AttributeConstraint]]
+
+class OfferConstraintsRoleConstraints(TypedDict):
+    groups: NotRequired[list[OfferConstraintsRoleConstraintsGroup]]
+
+class OfferConstraints(TypedDict):
+    role_constraints: NotRequired[Mapping[str, OfferConstraintsRoleConstraints]]
+
+class CallSubscribe(TypedDict):
+    framework_info: FrameworkInfo
+    suppressed_roles: NotRequired[list[str]]
+    offer_constraints: NotRequired[OfferConstraints]
+
+class OfferID(TypedDict):
+    value: str
+
+OfferOperationType: TypeAlias = Literal["UNKNOWN", "LAUNCH", "LAUNCH_GROUP", "RESERVE", "UNRESERVE", "CREATE", "DESTROY", "GROW_VOLUME", "SHRINK_VOLUME", "CREATE_DISK", "DESTROY_DISK"]
+
+class TaskID(TypedDict):
+    value: str
 
 class ExecutorID(TypedDict):
     value: str
@@ -714,19 +735,6 @@ class ContainerStatus(TypedDict):
     cgroup_info: NotRequired[CgroupInfo]
     executor_pid: NotRequired[int]
     container_id: NotRequired[ContainerID]
-
-class DomainInfoFaultDomainRegionInfo(TypedDict):
-    name: str
-
-class DomainInfoFaultDomainZoneInfo(TypedDict):
-    name: str
-
-class DomainInfoFaultDomain(TypedDict):
-    region: DomainInfoFaultDomainRegionInfo
-    zone: DomainInfoFaultDomainZoneInfo
-
-class DomainInfo(TypedDict):
-    fault_domain: NotRequired[DomainInfoFaultDomain]
 
 EventType: TypeAlias = Literal["UNKNOWN", "SUBSCRIBED", "OFFERS", "INVERSE_OFFERS", "RESCIND", "RESCIND_INVERSE_OFFER", "UPDATE", "UPDATE_OPERATION_STATUS", "MESSAGE", "FAILURE", "ERROR", "HEARTBEAT"]
 

@@ -167,19 +167,23 @@ final class Driver {
 
     /** Tracks a task, and sends its launch now if that is still queued. */
     void track(String taskId) {
-        unanswered.stream().filter(offer -> offer.hasTask(taskId)).forEach(offer -> offer.flush(false));
+        sendLaunchOf(taskId);
         reconciler.track(taskId);
     }
 
-    void kill(String taskId) {
-        // The KILL must not overtake the task's launch.
-        track(taskId);
-        reconciler.onKill(taskId);
-        call(killCall(taskId));
+    private void sendLaunchOf(String taskId) {
+        unanswered.stream().filter(offer -> offer.hasTask(taskId)).forEach(offer -> offer.flush(false));
     }
 
-    private static Call killCall(String taskId) {
-        return new Call().type(CallType.KILL).kill(new CallKill().taskId(taskId));
+    void kill(CallKill kill) {
+        // The KILL must not overtake the task's launch.
+        sendLaunchOf(kill.taskId().value());
+        reconciler.onKill(kill);
+        call(killCall(kill));
+    }
+
+    private static Call killCall(CallKill kill) {
+        return new Call().type(CallType.KILL).kill(kill);
     }
 
     /** Sends a call on the current or next subscription, and repeats it after a failover if that is safe. */
@@ -209,7 +213,7 @@ final class Driver {
     /** Sends a call once. Returns false if the subscription is lost, and throws if the master rejects the call. */
     boolean sendOn(Subscription target, Call call) {
         var launched = launchedBy(call);
-        launched.forEach(task -> reconciler.track(task.taskId(), task.agentId()));
+        launched.forEach(task -> reconciler.onLaunch(task.taskId(), task.agentId()));
         boolean isConfirmed = false;
         try {
             sending.lockInterruptibly();
@@ -402,7 +406,8 @@ final class Driver {
             case UPDATE -> {
                 var update = new Update(event.update().status());
                 if (reconciler.withholds(update)) return;
-                if (reconciler.onUpdate(update)) sendOn(current, killCall(update.taskId()));
+                var kill = reconciler.onUpdate(update);
+                if (kill != null) sendOn(current, killCall(kill));
                 publish(update);
             }
             case UPDATE_OPERATION_STATUS ->

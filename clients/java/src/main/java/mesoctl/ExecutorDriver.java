@@ -16,6 +16,11 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Queue;
 import java.util.function.BooleanSupplier;
+import mesoctl.generated.Mesos.AgentInfo;
+import mesoctl.generated.Mesos.ContainerID;
+import mesoctl.generated.Mesos.ExecutorInfo;
+import mesoctl.generated.Mesos.FrameworkInfo;
+import mesoctl.generated.Mesos.KillPolicy;
 import mesoctl.generated.Mesos.TaskInfo;
 
 /**
@@ -45,6 +50,7 @@ public final class ExecutorDriver implements Iterable<ExecutorEvent>, AutoClosea
     private final Map<String, JsonNode> unacknowledgedTasks = new LinkedHashMap<>();
     private final Map<JsonNode, ObjectNode> unacknowledgedUpdates = new LinkedHashMap<>();
     private final Queue<ObjectNode> unsent = new ArrayDeque<>();
+    private ExecutorSubscription subscription;
     private RuntimeException failure;
     private boolean isShuttingDown;
 
@@ -85,6 +91,18 @@ public final class ExecutorDriver implements Iterable<ExecutorEvent>, AutoClosea
     /** Returns whether the driver is closed, or has delivered the last event of a shutdown. */
     public synchronized boolean hasEnded() {
         return isClosed || isShuttingDown && events.isEmpty() && failure == null;
+    }
+
+    /**
+     * Returns what the agent sent at the latest subscription, and waits for the first one.
+     *
+     * @throws MesoctlException if the subscription fails, or the executor is shut down before it
+     */
+    public synchronized ExecutorSubscription subscription() {
+        Deadline.after(Deadline.FOREVER).await(this, () -> subscription != null || isShuttingDown || isClosed);
+        if (subscription != null) return subscription;
+        if (failure != null) throw failure;
+        throw MesoctlException.of("REFUSED", "cannot read the subscription: the executor was shut down first");
     }
 
     /** Sends a message to the scheduler. It can be lost, so results belong in updates. */
@@ -216,11 +234,15 @@ public final class ExecutorDriver implements Iterable<ExecutorEvent>, AutoClosea
         var body = event.path(type.toLowerCase(Locale.ROOT));
         var taskId = body.at("/task_id/value").asText();
         switch (type) {
+            case "SUBSCRIBED" ->
+                subscription = new ExecutorSubscription(
+                        new ExecutorInfo(body.withObject("/executor_info")),
+                        new FrameworkInfo(body.withObject("/framework_info")),
+                        new AgentInfo(body.withObject("/agent_info")),
+                        new ContainerID(body.withObject("/container_id")));
             case "LAUNCH" -> launch(body.get("task"));
             case "LAUNCH_GROUP" -> body.at("/task_group/tasks").forEach(this::launch);
-            case "KILL" -> {
-                if (live.containsKey(taskId)) events.add(new ExecutorEvent.Kill(live.get(taskId)));
-            }
+            case "KILL" -> kill(live.get(taskId), new KillPolicy(body.withObject("/kill_policy")));
             case "ACKNOWLEDGED" -> {
                 if (unacknowledgedUpdates.remove(body.get("uuid")) != null) unacknowledgedTasks.remove(taskId);
             }
@@ -229,7 +251,7 @@ public final class ExecutorDriver implements Iterable<ExecutorEvent>, AutoClosea
             case "ERROR" ->
                 throw MesoctlException.of("REFUSED", "the agent closed the subscription: " + body.get("message"));
             default -> {
-                // SUBSCRIBED, heartbeats and the events of later releases need no action.
+                // Heartbeats and the events of later releases need no action.
             }
         }
         notifyAll();
@@ -243,7 +265,14 @@ public final class ExecutorDriver implements Iterable<ExecutorEvent>, AutoClosea
         events.add(new ExecutorEvent.Launch(task));
     }
 
+    private void kill(ExecutorTask task, KillPolicy policy) {
+        if (task == null) return;
+        task.applyKillPolicy(policy);
+        events.add(new ExecutorEvent.Kill(task));
+    }
+
     private synchronized void shutDown(RuntimeException cause) {
+        live.values().forEach(task -> task.limitKillGracePeriod(gracePeriod));
         if (!isShuttingDown) live.values().forEach(task -> events.add(new ExecutorEvent.Kill(task)));
         isShuttingDown = true;
         failure = cause;

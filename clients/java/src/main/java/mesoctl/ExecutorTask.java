@@ -1,9 +1,12 @@
 package mesoctl;
 
 import java.nio.ByteBuffer;
+import java.time.Duration;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.UUID;
+import mesoctl.generated.Mesos.KillPolicy;
 import mesoctl.generated.Mesos.TaskInfo;
 import mesoctl.generated.Mesos.TaskState;
 
@@ -11,10 +14,21 @@ import mesoctl.generated.Mesos.TaskState;
 public final class ExecutorTask {
     private final ExecutorDriver driver;
     private final TaskInfo info;
+    private volatile Duration killGracePeriod;
 
     ExecutorTask(ExecutorDriver driver, TaskInfo info) {
         this.driver = driver;
         this.info = info;
+        applyKillPolicy(info.killPolicy());
+    }
+
+    void applyKillPolicy(KillPolicy policy) {
+        if (policy == null || policy.gracePeriod() == null) return;
+        killGracePeriod = Duration.ofNanos(policy.gracePeriod().nanoseconds());
+    }
+
+    void limitKillGracePeriod(Duration limit) {
+        killGracePeriod = Deadline.min(killGracePeriod().orElse(limit), limit);
     }
 
     /** Returns the task's id. */
@@ -30,6 +44,15 @@ public final class ExecutorTask {
     /** Returns the task's definition. */
     public TaskInfo info() {
         return info;
+    }
+
+    /**
+     * Returns the time that the task has to stop after a kill, or nothing if the executor may choose. It comes from the
+     * {@code kill_policy} of the latest KILL that had one, or else from that of the task. A shutdown limits it to the
+     * executor's grace period.
+     */
+    public Optional<Duration> killGracePeriod() {
+        return Optional.ofNullable(killGracePeriod);
     }
 
     /** Returns whether a terminal state has been reported. */

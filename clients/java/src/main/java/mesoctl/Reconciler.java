@@ -7,6 +7,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import mesoctl.generated.Mesos.AgentID;
+import mesoctl.generated.Mesos.CallKill;
 import mesoctl.generated.Mesos.CallReconcileTask;
 import mesoctl.generated.Mesos.TaskID;
 import mesoctl.generated.Mesos.TaskState;
@@ -21,7 +22,7 @@ final class Reconciler {
 
     private final Map<String, CallReconcileTask> active = new LinkedHashMap<>();
     private final Set<String> unconfirmed = new LinkedHashSet<>();
-    private final Set<String> killed = new LinkedHashSet<>();
+    private final PendingKills kills = new PendingKills();
     private Duration delay = FIRST_DELAY;
     private Deadline next = Deadline.after(Duration.ZERO);
 
@@ -35,39 +36,54 @@ final class Reconciler {
 
     /**
      * Returns whether to withhold an update. The master reconciles a task as ended only while its real update, which
-     * has the result, is unacknowledged. Reconciliation continues until that update or the task's loss arrives.
+     * has the result, is unacknowledged. Reconciliation continues until that update or the task's loss arrives. An
+     * update is also withheld if it only confirms the loss of a task that was reconciled for its pending kill.
      */
     synchronized boolean withholds(SchedulerEvent.Update update) {
         var status = update.status();
         boolean isReconciled = status.reason() == TaskStatusReason.REASON_RECONCILIATION && status.uuid() == null;
-        if (!isReconciled || !RESULT_STATES.contains(update.state())) return false;
-        if (active.containsKey(update.taskId())) unconfirmed.add(update.taskId());
+        if (!isReconciled || !update.isTerminal()) return false;
+        boolean isActive = active.containsKey(update.taskId());
+        if (!RESULT_STATES.contains(update.state())) return !isActive && unconfirmed.remove(update.taskId());
+        if (isActive) unconfirmed.add(update.taskId());
         return true;
     }
 
-    synchronized void onKill(String task) {
-        track(task);
-        killed.add(task);
+    synchronized void onLaunch(TaskID task, AgentID agent) {
+        track(task, agent);
+        // The kill was meant for an earlier task with this id.
+        kills.forget(task.value());
     }
 
-    /** Returns whether the task's KILL must be repeated, because a new leader drops it until it knows the task. */
-    synchronized boolean onUpdate(SchedulerEvent.Update update) {
+    synchronized void onKill(CallKill kill) {
+        var task = kill.taskId().value();
+        if (!active.containsKey(task)) {
+            // A new leader may drop the KILL without a response, and nothing else would reconcile this task.
+            if (unconfirmed.isEmpty()) next = Deadline.after(FIRST_DELAY);
+            track(task);
+            unconfirmed.add(task);
+        }
+        kills.add(kill);
+    }
+
+    /** Returns the KILL to repeat, or null. */
+    synchronized CallKill onUpdate(SchedulerEvent.Update update) {
         var status = update.status();
         active.remove(update.taskId());
-        if (update.isTerminal()) killed.remove(update.taskId());
-        else track(status.taskId(), status.agentId());
-        return unconfirmed.remove(update.taskId()) && killed.contains(update.taskId());
+        if (!update.isTerminal()) track(status.taskId(), status.agentId());
+        return kills.onUpdate(update, unconfirmed.remove(update.taskId()));
     }
 
     /** Reconciles a task until an update for it arrives. */
     synchronized void schedule(String task) {
-        if (active.containsKey(task)) unconfirmed.add(task);
+        if (active.containsKey(task) || kills.lost().contains(task)) unconfirmed.add(task);
         delay = FIRST_DELAY;
         next = Deadline.after(Duration.ZERO);
     }
 
     synchronized void scheduleAll() {
         active.keySet().forEach(this::schedule);
+        kills.lost().forEach(this::schedule);
     }
 
     synchronized boolean isDue() {
@@ -78,6 +94,8 @@ final class Reconciler {
     synchronized List<CallReconcileTask> startRound() {
         next = Deadline.after(delay);
         delay = Deadline.min(delay.multipliedBy(2), MAX_DELAY);
-        return unconfirmed.stream().map(active::get).toList();
+        return unconfirmed.stream()
+                .map(task -> active.getOrDefault(task, new CallReconcileTask().taskId(task)))
+                .toList();
     }
 }

@@ -10,6 +10,7 @@ import java.util.function.Consumer;
 import mesoctl.generated.Mesos.Call;
 import mesoctl.generated.Mesos.CallAcknowledge;
 import mesoctl.generated.Mesos.CallAcknowledgeOperationStatus;
+import mesoctl.generated.Mesos.CallKill;
 import mesoctl.generated.Mesos.CallMessage;
 import mesoctl.generated.Mesos.CallReconcile;
 import mesoctl.generated.Mesos.CallReconcileTask;
@@ -17,7 +18,9 @@ import mesoctl.generated.Mesos.CallRevive;
 import mesoctl.generated.Mesos.CallSuppress;
 import mesoctl.generated.Mesos.CallType;
 import mesoctl.generated.Mesos.CommandInfo;
+import mesoctl.generated.Mesos.DurationInfo;
 import mesoctl.generated.Mesos.ExecutorInfo;
+import mesoctl.generated.Mesos.KillPolicy;
 
 /**
  * The events and calls of a framework, whose subscription survives failovers.
@@ -35,7 +38,10 @@ public final class Scheduler implements Iterable<SchedulerEvent>, AutoCloseable 
         this.onClose = onClose;
     }
 
-    /** Describes a custom executor that a shell command starts, for {@link Offer#take(Needs, ExecutorInfo)}. */
+    /**
+     * Describes a custom executor that a shell command starts, for {@link Offer#take(Needs, ExecutorInfo)}. If you set
+     * its {@code data}, the executor reads that from {@link ExecutorDriver#subscription}.
+     */
     public static ExecutorInfo executorInfo(String id, String command, double cpus, double mem) {
         var resources = List.of(Resources.scalar("cpus", cpus), Resources.scalar("mem", mem));
         return new ExecutorInfo().executorId(id).resources(resources).command(new CommandInfo().value(command));
@@ -70,9 +76,18 @@ public final class Scheduler implements Iterable<SchedulerEvent>, AutoCloseable 
         return driver.isClosed();
     }
 
-    /** Requests a kill, also across a failover. The terminal state arrives as an update. */
+    /**
+     * Kills a task. Its terminal state arrives as an update. The scheduler repeats the kill after a failover, and when
+     * an unreachable or lost task runs again.
+     */
     public void kill(String taskId) {
-        driver.kill(taskId);
+        driver.kill(new CallKill().taskId(taskId));
+    }
+
+    /** Like {@link #kill(String)}, but replaces the grace period of the task's kill policy. */
+    public void kill(String taskId, Duration gracePeriod) {
+        var policy = new KillPolicy().gracePeriod(new DurationInfo().nanoseconds(gracePeriod.toNanos()));
+        driver.kill(new CallKill().taskId(taskId).killPolicy(policy));
     }
 
     /** Stops offers for these roles, by default all. This persists across failovers. */

@@ -62,7 +62,7 @@ public final class Store {
         return call("STORE_WRITE", body, timeout).at("/store_written/revision").asLong();
     }
 
-    /** Waits for a lease with a TTL of 10 seconds, or throws {@link MesoctlException.Timeout}. */
+    /** Waits up to {@code wait} for a lease with a TTL of 10 seconds, or throws {@link MesoctlException.Timeout}. */
     public StoreLease lease(String name, Duration wait) {
         return lease(name, UUID.randomUUID().toString(), "", Duration.ofSeconds(10), wait);
     }

@@ -31,6 +31,7 @@ import mesoctl.SchedulerEvent.Update;
 import mesoctl.Store;
 import mesoctl.generated.Mesos;
 import mesoctl.generated.Mesos.FrameworkInfo;
+import mesoctl.generated.Mesos.TaskState;
 import mesoctl.generated.Types.AppDocument;
 import mesoctl.generated.Types.Event;
 import mesoctl.generated.Types.FieldError;
@@ -97,6 +98,7 @@ public final class Conformance {
                 }
             }
             case "standby" -> standby(request);
+            case "killWhenAway" -> killWhenAway(request.path("partitionAware").asBoolean());
             case "framework" -> framework(request, name);
             default -> throw new IllegalArgumentException("unknown request " + request);
         }
@@ -172,6 +174,30 @@ public final class Conformance {
                 scheduler.releaseClaim(Map.of());
                 var keys = store.entries("").stream().map(Store.Entry::key).toList();
                 print("subscribed", id, "lease", lease.id(), "keys", keys, "claim", claim.get("state"));
+            }
+        }
+    }
+
+    private static void killWhenAway(boolean isPartitionAware) {
+        var info = new FrameworkInfo().name("kill");
+        if (isPartitionAware) info.set("capabilities", List.of(Map.of("type", "PARTITION_AWARE")));
+        boolean isLaunched = false;
+        boolean isKilled = false;
+        try (var scheduler = client().scheduler(info)) {
+            for (var event : scheduler) {
+                if (event instanceof Offer offer && !isLaunched) {
+                    var taken = offer.take(0.01, 32);
+                    taken.ifPresent(resources -> offer.launch(resources.commandTask("t", "exec sleep 1000")));
+                    isLaunched = taken.isPresent();
+                }
+                if (!(event instanceof Update update)) continue;
+                var state = update.state();
+                if (!isKilled && (state == TaskState.TASK_UNREACHABLE || state == TaskState.TASK_LOST)) {
+                    scheduler.kill("t");
+                    isKilled = true;
+                }
+                print("state", state);
+                if (state == TaskState.TASK_KILLED) scheduler.teardown();
             }
         }
     }

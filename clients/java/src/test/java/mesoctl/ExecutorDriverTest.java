@@ -67,6 +67,43 @@ class ExecutorDriverTest {
     }
 
     @Test
+    void keepsTheContentsOfSubscribed() throws Exception {
+        connect("1mins", "0secs");
+        var subscription = FakeServer.start(executor::subscription);
+        stream.emit(
+                "{'type':'SUBSCRIBED','subscribed':{'executor_info':{'data':'MQ=='},'agent_info':{'hostname':'h'}}}");
+        assertEquals('1', subscription.get().data()[0]);
+        assertEquals("h", subscription.get().agentInfo().hostname());
+    }
+
+    @Test
+    void aShutdownEndsTheWaitForSubscribed() throws Exception {
+        connect("1mins", "0secs");
+        stream.emit("{'type':'SHUTDOWN'}");
+        assertThrows(MesoctlException.Conflict.class, executor::subscription);
+    }
+
+    @Test
+    void aGracePeriodComesFromTheKillOrTheTaskAndAShutdownLimitsIt() throws Exception {
+        connect("1mins", "1ms");
+        assertTrue(launch("t").killGracePeriod().isEmpty());
+        var body = "{'task_id':{'value':'t'},'kill_policy':{'grace_period':{'nanoseconds':%d000000000}}}";
+        stream.emit("{'type':'LAUNCH','launch':{'task':" + body.formatted(9) + "}}");
+        assertEquals(
+                Duration.ofSeconds(9),
+                next(Launch.class).task().killGracePeriod().get());
+        for (var kill : List.of(body.formatted(2), "{'task_id':{'value':'t'}}")) {
+            stream.emit("{'type':'KILL','kill':" + kill + "}");
+            assertEquals(
+                    Duration.ofSeconds(2),
+                    next(Kill.class).task().killGracePeriod().get());
+        }
+        stream.emit("{'type':'SHUTDOWN'}");
+        assertEquals(
+                Duration.ofMillis(1), next(Kill.class).task().killGracePeriod().get());
+    }
+
+    @Test
     void storesNoInvalidUpdate() throws Exception {
         connect("1mins", "0secs");
         var task = launch("t");

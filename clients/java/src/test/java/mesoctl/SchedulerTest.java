@@ -152,6 +152,7 @@ class SchedulerTest {
 
     @Test
     void repeatsAKillAtTheSuccessorOfAFrozenLeader() throws Exception {
+        master.fixed.put("RECONCILE", "");
         other.fixed.put("RECONCILE", "");
         var killed = runInThread(() -> scheduler.kill("a"));
         master.expect("KILL");
@@ -173,6 +174,61 @@ class SchedulerTest {
         emitUpdate("ended", "'state':'TASK_KILLED'");
         emitUpdate("a", "'state':'TASK_RUNNING'");
         assertEquals("a", master.expect("KILL").at("/kill/task_id/value"));
+    }
+
+    @Test
+    void repeatsAKillWithItsGracePeriodWhenTheMasterFindsTheTaskAgain() throws Exception {
+        master.fixed.put("RECONCILE", "");
+        var killed = runInThread(() -> scheduler.kill("a", Duration.ofSeconds(2)));
+        master.expect("KILL").reply(202, "");
+        killed.get();
+        for (var away : List.of("TASK_UNREACHABLE", "TASK_LOST", "TASK_UNKNOWN")) {
+            emitUpdate("a", "'state':'" + away + "'");
+            next(Update.class);
+            emitUpdate("a", "'state':'TASK_RUNNING'");
+            var call = master.expect("KILL").reply(202, "");
+            assertEquals("2000000000", call.at("/kill/kill_policy/grace_period/nanoseconds"));
+            next(Update.class);
+        }
+        emitUpdate("a", "'state':'TASK_RUNNING','uuid':'AQI='");
+        next(Update.class);
+        assertTrue(master.isIdle());
+    }
+
+    @Test
+    void reconcilesAnUnknownOrLostTaskForItsKillWithoutReportingTheLossAgain() throws Exception {
+        master.fixed.put("KILL", "");
+        scheduler.kill("a");
+        master.expect("RECONCILE").reply(202, "");
+        master.fixed.put("RECONCILE", "");
+        emitUpdate("a", "'state':'TASK_LOST','reason':'REASON_RECONCILIATION'");
+        next(Update.class);
+        master.fixed.keySet().removeAll(List.of("KILL", "RECONCILE"));
+        stream.drop();
+        acceptSubscription(master, 600);
+        var round = master.expect("RECONCILE");
+        master.fixed.put("RECONCILE", "");
+        assertEquals("a", round.reply(202, "").at("/reconcile/tasks/0/task_id/value"));
+        emitUpdate("a", "'state':'TASK_LOST','reason':'REASON_RECONCILIATION'");
+        emitUpdate("a", "'state':'TASK_RUNNING'");
+        master.expect("KILL").reply(202, "");
+        next(Disconnected.class);
+        next(Subscribed.class);
+        assertEquals(TaskState.TASK_RUNNING, next(Update.class).state());
+    }
+
+    @Test
+    void doesNotKillANewTaskWithTheIdOfALostOne() throws Exception {
+        List.of("KILL", "RECONCILE").forEach(type -> master.fixed.put(type, ""));
+        scheduler.kill("a");
+        master.fixed.remove("KILL");
+        emitUpdate("a", "'state':'TASK_LOST'");
+        next(Update.class);
+        launch(offer("o"), "a");
+        pollSends("ACCEPT");
+        emitUpdate("a", "'state':'TASK_RUNNING'");
+        next(Update.class);
+        assertTrue(master.isIdle());
     }
 
     @Test

@@ -57,272 +57,12 @@ public final class Mesos {
     public ValueRanges addRange(ValueRange value) { appendItem("range", value); return this; }
   }
 
-  public static final class ValueText extends JsonObject {
-    public ValueText() { }
-    public ValueText(ObjectNode json) { super(json); }
-    public String value() { return readField("value", STRING); }
-  }
-
   public static final class ValueSet extends JsonObject {
     public ValueSet() { }
     public ValueSet(ObjectNode json) { super(json); }
     public List<String> item() { return readField("item", listOf(STRING)); }
     public ValueSet item(List<String> value) { set("item", value); return this; }
     public ValueSet addItem(String value) { appendItem("item", value); return this; }
-  }
-
-  public static final class Attribute extends JsonObject {
-    public Attribute() { }
-    public Attribute(ObjectNode json) { super(json); }
-    public String name() { return readField("name", STRING); }
-    public ValueType type() { return readField("type", enumOf(ValueType.UNRECOGNIZED)); }
-    public String typeAsString() { return readField("type", STRING); }
-    public ValueScalar scalar() { return readField("scalar", objectOf(ValueScalar::new)); }
-    public ValueRanges ranges() { return readField("ranges", objectOf(ValueRanges::new)); }
-    public ValueText text() { return readField("text", objectOf(ValueText::new)); }
-    public ValueSet setValue() { return readField("set", objectOf(ValueSet::new)); }
-  }
-
-  public enum AttributeConstraintSelectorPseudoattributeType implements JsonEnum {
-    UNKNOWN("UNKNOWN"), HOSTNAME("HOSTNAME"), REGION("REGION"), ZONE("ZONE"), UNRECOGNIZED(null);
-    private final String text;
-    AttributeConstraintSelectorPseudoattributeType(String text) { this.text = text; }
-    @Override public String text() { return text; }
-  }
-
-  public static final class AttributeConstraintSelector extends JsonObject {
-    public AttributeConstraintSelector() { }
-    public AttributeConstraintSelector(ObjectNode json) { super(json); }
-    public AttributeConstraintSelectorPseudoattributeType pseudoattributeType() { return readField("pseudoattribute_type", enumOf(AttributeConstraintSelectorPseudoattributeType.UNRECOGNIZED)); }
-    public String pseudoattributeTypeAsString() { return readField("pseudoattribute_type", STRING); }
-    public AttributeConstraintSelector pseudoattributeType(AttributeConstraintSelectorPseudoattributeType value) { set("pseudoattribute_type", value); return this; }
-    public String attributeName() { return readField("attribute_name", STRING); }
-    public AttributeConstraintSelector attributeName(String value) { set("attribute_name", value); return this; }
-  }
-
-  public static final class AttributeConstraintPredicateExists extends JsonObject {
-    public AttributeConstraintPredicateExists() { }
-    public AttributeConstraintPredicateExists(ObjectNode json) { super(json); }
-  }
-
-  public static final class AttributeConstraintPredicateNotExists extends JsonObject {
-    public AttributeConstraintPredicateNotExists() { }
-    public AttributeConstraintPredicateNotExists(ObjectNode json) { super(json); }
-  }
-
-  public static final class AttributeConstraintPredicateTextEquals extends JsonObject {
-    public AttributeConstraintPredicateTextEquals() { }
-    public AttributeConstraintPredicateTextEquals(ObjectNode json) { super(json); }
-    public String value() { return readField("value", STRING); }
-    public AttributeConstraintPredicateTextEquals value(String value) { set("value", value); return this; }
-  }
-
-  public static final class AttributeConstraintPredicateTextNotEquals extends JsonObject {
-    public AttributeConstraintPredicateTextNotEquals() { }
-    public AttributeConstraintPredicateTextNotEquals(ObjectNode json) { super(json); }
-    public String value() { return readField("value", STRING); }
-    public AttributeConstraintPredicateTextNotEquals value(String value) { set("value", value); return this; }
-  }
-
-  public static final class AttributeConstraintPredicateTextMatches extends JsonObject {
-    public AttributeConstraintPredicateTextMatches() { }
-    public AttributeConstraintPredicateTextMatches(ObjectNode json) { super(json); }
-    public String regex() { return readField("regex", STRING); }
-    public AttributeConstraintPredicateTextMatches regex(String value) { set("regex", value); return this; }
-  }
-
-  public static final class AttributeConstraintPredicateTextNotMatches extends JsonObject {
-    public AttributeConstraintPredicateTextNotMatches() { }
-    public AttributeConstraintPredicateTextNotMatches(ObjectNode json) { super(json); }
-    public String regex() { return readField("regex", STRING); }
-    public AttributeConstraintPredicateTextNotMatches regex(String value) { set("regex", value); return this; }
-  }
-
-  public static final class AttributeConstraintPredicate extends JsonObject {
-    public AttributeConstraintPredicate() { }
-    public AttributeConstraintPredicate(ObjectNode json) { super(json); }
-    public AttributeConstraintPredicateExists exists() { return readField("exists", objectOf(AttributeConstraintPredicateExists::new)); }
-    public AttributeConstraintPredicate exists(AttributeConstraintPredicateExists value) { set("exists", value); return this; }
-    public AttributeConstraintPredicateNotExists notExists() { return readField("not_exists", objectOf(AttributeConstraintPredicateNotExists::new)); }
-    public AttributeConstraintPredicate notExists(AttributeConstraintPredicateNotExists value) { set("not_exists", value); return this; }
-    public AttributeConstraintPredicateTextEquals textEquals() { return readField("text_equals", objectOf(AttributeConstraintPredicateTextEquals::new)); }
-    public AttributeConstraintPredicate textEquals(AttributeConstraintPredicateTextEquals value) { set("text_equals", value); return this; }
-    public AttributeConstraintPredicateTextNotEquals textNotEquals() { return readField("text_not_equals", objectOf(AttributeConstraintPredicateTextNotEquals::new)); }
-    public AttributeConstraintPredicate textNotEquals(AttributeConstraintPredicateTextNotEquals value) { set("text_not_equals", value); return this; }
-    public AttributeConstraintPredicateTextMatches textMatches() { return readField("text_matches", objectOf(AttributeConstraintPredicateTextMatches::new)); }
-    public AttributeConstraintPredicate textMatches(AttributeConstraintPredicateTextMatches value) { set("text_matches", value); return this; }
-    public AttributeConstraintPredicateTextNotMatches textNotMatches() { return readField("text_not_matches", objectOf(AttributeConstraintPredicateTextNotMatches::new)); }
-    public AttributeConstraintPredicate textNotMatches(AttributeConstraintPredicateTextNotMatches value) { set("text_not_matches", value); return this; }
-  }
-
-  public static final class AttributeConstraint extends JsonObject {
-    public AttributeConstraint() { }
-    public AttributeConstraint(ObjectNode json) { super(json); }
-    public AttributeConstraintSelector selector() { return readField("selector", objectOf(AttributeConstraintSelector::new)); }
-    public AttributeConstraint selector(AttributeConstraintSelector value) { set("selector", value); return this; }
-    public AttributeConstraintPredicate predicate() { return readField("predicate", objectOf(AttributeConstraintPredicate::new)); }
-    public AttributeConstraint predicate(AttributeConstraintPredicate value) { set("predicate", value); return this; }
-  }
-
-  public static final class FrameworkID extends JsonObject {
-    public FrameworkID() { }
-    public FrameworkID(ObjectNode json) { super(json); }
-    public String value() { return readField("value", STRING); }
-    public FrameworkID value(String value) { set("value", value); return this; }
-  }
-
-  public enum CallType implements JsonEnum {
-    UNKNOWN("UNKNOWN"), SUBSCRIBE("SUBSCRIBE"), TEARDOWN("TEARDOWN"), ACCEPT("ACCEPT"), DECLINE("DECLINE"), ACCEPT_INVERSE_OFFERS("ACCEPT_INVERSE_OFFERS"), DECLINE_INVERSE_OFFERS("DECLINE_INVERSE_OFFERS"), REVIVE("REVIVE"), KILL("KILL"), SHUTDOWN("SHUTDOWN"), ACKNOWLEDGE("ACKNOWLEDGE"), ACKNOWLEDGE_OPERATION_STATUS("ACKNOWLEDGE_OPERATION_STATUS"), RECONCILE("RECONCILE"), RECONCILE_OPERATIONS("RECONCILE_OPERATIONS"), MESSAGE("MESSAGE"), REQUEST("REQUEST"), SUPPRESS("SUPPRESS"), UPDATE_FRAMEWORK("UPDATE_FRAMEWORK"), UNRECOGNIZED(null);
-    private final String text;
-    CallType(String text) { this.text = text; }
-    @Override public String text() { return text; }
-  }
-
-  public enum FrameworkInfoCapabilityType implements JsonEnum {
-    UNKNOWN("UNKNOWN"), REVOCABLE_RESOURCES("REVOCABLE_RESOURCES"), TASK_KILLING_STATE("TASK_KILLING_STATE"), GPU_RESOURCES("GPU_RESOURCES"), SHARED_RESOURCES("SHARED_RESOURCES"), PARTITION_AWARE("PARTITION_AWARE"), MULTI_ROLE("MULTI_ROLE"), RESERVATION_REFINEMENT("RESERVATION_REFINEMENT"), REGION_AWARE("REGION_AWARE"), UNRECOGNIZED(null);
-    private final String text;
-    FrameworkInfoCapabilityType(String text) { this.text = text; }
-    @Override public String text() { return text; }
-  }
-
-  public static final class FrameworkInfoCapability extends JsonObject {
-    public FrameworkInfoCapability() { }
-    public FrameworkInfoCapability(ObjectNode json) { super(json); }
-    public FrameworkInfoCapabilityType type() { return readField("type", enumOf(FrameworkInfoCapabilityType.UNRECOGNIZED)); }
-    public String typeAsString() { return readField("type", STRING); }
-    public FrameworkInfoCapability type(FrameworkInfoCapabilityType value) { set("type", value); return this; }
-  }
-
-  public static final class Label extends JsonObject {
-    public Label() { }
-    public Label(ObjectNode json) { super(json); }
-    public String key() { return readField("key", STRING); }
-    public Label key(String value) { set("key", value); return this; }
-    public String value() { return readField("value", STRING); }
-    public Label value(String value) { set("value", value); return this; }
-  }
-
-  public static final class Labels extends JsonObject {
-    public Labels() { }
-    public Labels(ObjectNode json) { super(json); }
-    public List<Label> labels() { return readField("labels", listOf(objectOf(Label::new))); }
-    public Labels labels(List<Label> value) { set("labels", value); return this; }
-    public Labels addLabels(Label value) { appendItem("labels", value); return this; }
-  }
-
-  public static final class OfferFiltersResourceQuantities extends JsonObject {
-    public OfferFiltersResourceQuantities() { }
-    public OfferFiltersResourceQuantities(ObjectNode json) { super(json); }
-    public Map<String, ValueScalar> quantities() { return readField("quantities", mapOf(objectOf(ValueScalar::new))); }
-    public OfferFiltersResourceQuantities quantities(Map<String, ValueScalar> value) { set("quantities", value); return this; }
-    public OfferFiltersResourceQuantities putQuantities(String key, ValueScalar value) { setEntry("quantities", key, value); return this; }
-  }
-
-  public static final class OfferFiltersMinAllocatableResources extends JsonObject {
-    public OfferFiltersMinAllocatableResources() { }
-    public OfferFiltersMinAllocatableResources(ObjectNode json) { super(json); }
-    public List<OfferFiltersResourceQuantities> quantities() { return readField("quantities", listOf(objectOf(OfferFiltersResourceQuantities::new))); }
-    public OfferFiltersMinAllocatableResources quantities(List<OfferFiltersResourceQuantities> value) { set("quantities", value); return this; }
-    public OfferFiltersMinAllocatableResources addQuantities(OfferFiltersResourceQuantities value) { appendItem("quantities", value); return this; }
-  }
-
-  public static final class OfferFilters extends JsonObject {
-    public OfferFilters() { }
-    public OfferFilters(ObjectNode json) { super(json); }
-    public OfferFiltersMinAllocatableResources minAllocatableResources() { return readField("min_allocatable_resources", objectOf(OfferFiltersMinAllocatableResources::new)); }
-    public OfferFilters minAllocatableResources(OfferFiltersMinAllocatableResources value) { set("min_allocatable_resources", value); return this; }
-  }
-
-  public static final class FrameworkInfo extends JsonObject {
-    public FrameworkInfo() { }
-    public FrameworkInfo(ObjectNode json) { super(json); }
-    public String user() { return readField("user", STRING); }
-    public FrameworkInfo user(String value) { set("user", value); return this; }
-    public String name() { return readField("name", STRING); }
-    public FrameworkInfo name(String value) { set("name", value); return this; }
-    public FrameworkID id() { return readField("id", objectOf(FrameworkID::new)); }
-    public FrameworkInfo id(FrameworkID value) { set("id", value); return this; }
-    public FrameworkInfo id(String value) { id(new FrameworkID().value(value)); return this; }
-    public Double failoverTimeout() { return readField("failover_timeout", DOUBLE); }
-    public FrameworkInfo failoverTimeout(double value) { set("failover_timeout", value); return this; }
-    public Boolean checkpoint() { return readField("checkpoint", BOOLEAN); }
-    public FrameworkInfo checkpoint(boolean value) { set("checkpoint", value); return this; }
-    public String role() { return readField("role", STRING); }
-    public FrameworkInfo role(String value) { set("role", value); return this; }
-    public String hostname() { return readField("hostname", STRING); }
-    public FrameworkInfo hostname(String value) { set("hostname", value); return this; }
-    public String principal() { return readField("principal", STRING); }
-    public FrameworkInfo principal(String value) { set("principal", value); return this; }
-    public String webuiUrl() { return readField("webui_url", STRING); }
-    public FrameworkInfo webuiUrl(String value) { set("webui_url", value); return this; }
-    public List<FrameworkInfoCapability> capabilities() { return readField("capabilities", listOf(objectOf(FrameworkInfoCapability::new))); }
-    public FrameworkInfo capabilities(List<FrameworkInfoCapability> value) { set("capabilities", value); return this; }
-    public FrameworkInfo addCapabilities(FrameworkInfoCapability value) { appendItem("capabilities", value); return this; }
-    public Labels labels() { return readField("labels", objectOf(Labels::new)); }
-    public FrameworkInfo labels(Labels value) { set("labels", value); return this; }
-    public List<String> roles() { return readField("roles", listOf(STRING)); }
-    public FrameworkInfo roles(List<String> value) { set("roles", value); return this; }
-    public FrameworkInfo addRoles(String value) { appendItem("roles", value); return this; }
-    public Map<String, OfferFilters> offerFilters() { return readField("offer_filters", mapOf(objectOf(OfferFilters::new))); }
-    public FrameworkInfo offerFilters(Map<String, OfferFilters> value) { set("offer_filters", value); return this; }
-    public FrameworkInfo putOfferFilters(String key, OfferFilters value) { setEntry("offer_filters", key, value); return this; }
-  }
-
-  public static final class OfferConstraintsRoleConstraintsGroup extends JsonObject {
-    public OfferConstraintsRoleConstraintsGroup() { }
-    public OfferConstraintsRoleConstraintsGroup(ObjectNode json) { super(json); }
-    public List<AttributeConstraint> attributeConstraints() { return readField("attribute_constraints", listOf(objectOf(AttributeConstraint::new))); }
-    public OfferConstraintsRoleConstraintsGroup attributeConstraints(List<AttributeConstraint> value) { set("attribute_constraints", value); return this; }
-    public OfferConstraintsRoleConstraintsGroup addAttributeConstraints(AttributeConstraint value) { appendItem("attribute_constraints", value); return this; }
-  }
-
-  public static final class OfferConstraintsRoleConstraints extends JsonObject {
-    public OfferConstraintsRoleConstraints() { }
-    public OfferConstraintsRoleConstraints(ObjectNode json) { super(json); }
-    public List<OfferConstraintsRoleConstraintsGroup> groups() { return readField("groups", listOf(objectOf(OfferConstraintsRoleConstraintsGroup::new))); }
-    public OfferConstraintsRoleConstraints groups(List<OfferConstraintsRoleConstraintsGroup> value) { set("groups", value); return this; }
-    public OfferConstraintsRoleConstraints addGroups(OfferConstraintsRoleConstraintsGroup value) { appendItem("groups", value); return this; }
-  }
-
-  public static final class OfferConstraints extends JsonObject {
-    public OfferConstraints() { }
-    public OfferConstraints(ObjectNode json) { super(json); }
-    public Map<String, OfferConstraintsRoleConstraints> roleConstraints() { return readField("role_constraints", mapOf(objectOf(OfferConstraintsRoleConstraints::new))); }
-    public OfferConstraints roleConstraints(Map<String, OfferConstraintsRoleConstraints> value) { set("role_constraints", value); return this; }
-    public OfferConstraints putRoleConstraints(String key, OfferConstraintsRoleConstraints value) { setEntry("role_constraints", key, value); return this; }
-  }
-
-  public static final class CallSubscribe extends JsonObject {
-    public CallSubscribe() { }
-    public CallSubscribe(ObjectNode json) { super(json); }
-    public FrameworkInfo frameworkInfo() { return readField("framework_info", objectOf(FrameworkInfo::new)); }
-    public CallSubscribe frameworkInfo(FrameworkInfo value) { set("framework_info", value); return this; }
-    public List<String> suppressedRoles() { return readField("suppressed_roles", listOf(STRING)); }
-    public CallSubscribe suppressedRoles(List<String> value) { set("suppressed_roles", value); return this; }
-    public CallSubscribe addSuppressedRoles(String value) { appendItem("suppressed_roles", value); return this; }
-    public OfferConstraints offerConstraints() { return readField("offer_constraints", objectOf(OfferConstraints::new)); }
-    public CallSubscribe offerConstraints(OfferConstraints value) { set("offer_constraints", value); return this; }
-  }
-
-  public static final class OfferID extends JsonObject {
-    public OfferID() { }
-    public OfferID(ObjectNode json) { super(json); }
-    public String value() { return readField("value", STRING); }
-    public OfferID value(String value) { set("value", value); return this; }
-  }
-
-  public enum OfferOperationType implements JsonEnum {
-    UNKNOWN("UNKNOWN"), LAUNCH("LAUNCH"), LAUNCH_GROUP("LAUNCH_GROUP"), RESERVE("RESERVE"), UNRESERVE("UNRESERVE"), CREATE("CREATE"), DESTROY("DESTROY"), GROW_VOLUME("GROW_VOLUME"), SHRINK_VOLUME("SHRINK_VOLUME"), CREATE_DISK("CREATE_DISK"), DESTROY_DISK("DESTROY_DISK"), UNRECOGNIZED(null);
-    private final String text;
-    OfferOperationType(String text) { this.text = text; }
-    @Override public String text() { return text; }
-  }
-
-  public static final class TaskID extends JsonObject {
-    public TaskID() { }
-    public TaskID(ObjectNode json) { super(json); }
-    public String value() { return readField("value", STRING); }
-    public TaskID value(String value) { set("value", value); return this; }
   }
 
   public static final class ResourceDiskInfoPersistence extends JsonObject {
@@ -346,6 +86,23 @@ public final class Mesos {
     private final String text;
     ImageType(String text) { this.text = text; }
     @Override public String text() { return text; }
+  }
+
+  public static final class Label extends JsonObject {
+    public Label() { }
+    public Label(ObjectNode json) { super(json); }
+    public String key() { return readField("key", STRING); }
+    public Label key(String value) { set("key", value); return this; }
+    public String value() { return readField("value", STRING); }
+    public Label value(String value) { set("value", value); return this; }
+  }
+
+  public static final class Labels extends JsonObject {
+    public Labels() { }
+    public Labels(ObjectNode json) { super(json); }
+    public List<Label> labels() { return readField("labels", listOf(objectOf(Label::new))); }
+    public Labels labels(List<Label> value) { set("labels", value); return this; }
+    public Labels addLabels(Label value) { appendItem("labels", value); return this; }
   }
 
   public static final class ImageAppc extends JsonObject {
@@ -735,6 +492,285 @@ public final class Mesos {
     public List<ResourceReservationInfo> reservations() { return readField("reservations", listOf(objectOf(ResourceReservationInfo::new))); }
     public Resource reservations(List<ResourceReservationInfo> value) { set("reservations", value); return this; }
     public Resource addReservations(ResourceReservationInfo value) { appendItem("reservations", value); return this; }
+  }
+
+  public static final class ValueText extends JsonObject {
+    public ValueText() { }
+    public ValueText(ObjectNode json) { super(json); }
+    public String value() { return readField("value", STRING); }
+  }
+
+  public static final class Attribute extends JsonObject {
+    public Attribute() { }
+    public Attribute(ObjectNode json) { super(json); }
+    public String name() { return readField("name", STRING); }
+    public ValueType type() { return readField("type", enumOf(ValueType.UNRECOGNIZED)); }
+    public String typeAsString() { return readField("type", STRING); }
+    public ValueScalar scalar() { return readField("scalar", objectOf(ValueScalar::new)); }
+    public ValueRanges ranges() { return readField("ranges", objectOf(ValueRanges::new)); }
+    public ValueText text() { return readField("text", objectOf(ValueText::new)); }
+    public ValueSet setValue() { return readField("set", objectOf(ValueSet::new)); }
+  }
+
+  public static final class DomainInfoFaultDomainRegionInfo extends JsonObject {
+    public DomainInfoFaultDomainRegionInfo() { }
+    public DomainInfoFaultDomainRegionInfo(ObjectNode json) { super(json); }
+    public String name() { return readField("name", STRING); }
+  }
+
+  public static final class DomainInfoFaultDomainZoneInfo extends JsonObject {
+    public DomainInfoFaultDomainZoneInfo() { }
+    public DomainInfoFaultDomainZoneInfo(ObjectNode json) { super(json); }
+    public String name() { return readField("name", STRING); }
+  }
+
+  public static final class DomainInfoFaultDomain extends JsonObject {
+    public DomainInfoFaultDomain() { }
+    public DomainInfoFaultDomain(ObjectNode json) { super(json); }
+    public DomainInfoFaultDomainRegionInfo region() { return readField("region", objectOf(DomainInfoFaultDomainRegionInfo::new)); }
+    public DomainInfoFaultDomainZoneInfo zone() { return readField("zone", objectOf(DomainInfoFaultDomainZoneInfo::new)); }
+  }
+
+  public static final class DomainInfo extends JsonObject {
+    public DomainInfo() { }
+    public DomainInfo(ObjectNode json) { super(json); }
+    public DomainInfoFaultDomain faultDomain() { return readField("fault_domain", objectOf(DomainInfoFaultDomain::new)); }
+  }
+
+  public static final class AgentInfo extends JsonObject {
+    public AgentInfo() { }
+    public AgentInfo(ObjectNode json) { super(json); }
+    public String hostname() { return readField("hostname", STRING); }
+    public List<Resource> resources() { return readField("resources", listOf(objectOf(Resource::new))); }
+    public List<Attribute> attributes() { return readField("attributes", listOf(objectOf(Attribute::new))); }
+    public AgentID id() { return readField("id", objectOf(AgentID::new)); }
+    public Long port() { return readField("port", LONG); }
+    public DomainInfo domain() { return readField("domain", objectOf(DomainInfo::new)); }
+  }
+
+  public enum AttributeConstraintSelectorPseudoattributeType implements JsonEnum {
+    UNKNOWN("UNKNOWN"), HOSTNAME("HOSTNAME"), REGION("REGION"), ZONE("ZONE"), UNRECOGNIZED(null);
+    private final String text;
+    AttributeConstraintSelectorPseudoattributeType(String text) { this.text = text; }
+    @Override public String text() { return text; }
+  }
+
+  public static final class AttributeConstraintSelector extends JsonObject {
+    public AttributeConstraintSelector() { }
+    public AttributeConstraintSelector(ObjectNode json) { super(json); }
+    public AttributeConstraintSelectorPseudoattributeType pseudoattributeType() { return readField("pseudoattribute_type", enumOf(AttributeConstraintSelectorPseudoattributeType.UNRECOGNIZED)); }
+    public String pseudoattributeTypeAsString() { return readField("pseudoattribute_type", STRING); }
+    public AttributeConstraintSelector pseudoattributeType(AttributeConstraintSelectorPseudoattributeType value) { set("pseudoattribute_type", value); return this; }
+    public String attributeName() { return readField("attribute_name", STRING); }
+    public AttributeConstraintSelector attributeName(String value) { set("attribute_name", value); return this; }
+  }
+
+  public static final class AttributeConstraintPredicateExists extends JsonObject {
+    public AttributeConstraintPredicateExists() { }
+    public AttributeConstraintPredicateExists(ObjectNode json) { super(json); }
+  }
+
+  public static final class AttributeConstraintPredicateNotExists extends JsonObject {
+    public AttributeConstraintPredicateNotExists() { }
+    public AttributeConstraintPredicateNotExists(ObjectNode json) { super(json); }
+  }
+
+  public static final class AttributeConstraintPredicateTextEquals extends JsonObject {
+    public AttributeConstraintPredicateTextEquals() { }
+    public AttributeConstraintPredicateTextEquals(ObjectNode json) { super(json); }
+    public String value() { return readField("value", STRING); }
+    public AttributeConstraintPredicateTextEquals value(String value) { set("value", value); return this; }
+  }
+
+  public static final class AttributeConstraintPredicateTextNotEquals extends JsonObject {
+    public AttributeConstraintPredicateTextNotEquals() { }
+    public AttributeConstraintPredicateTextNotEquals(ObjectNode json) { super(json); }
+    public String value() { return readField("value", STRING); }
+    public AttributeConstraintPredicateTextNotEquals value(String value) { set("value", value); return this; }
+  }
+
+  public static final class AttributeConstraintPredicateTextMatches extends JsonObject {
+    public AttributeConstraintPredicateTextMatches() { }
+    public AttributeConstraintPredicateTextMatches(ObjectNode json) { super(json); }
+    public String regex() { return readField("regex", STRING); }
+    public AttributeConstraintPredicateTextMatches regex(String value) { set("regex", value); return this; }
+  }
+
+  public static final class AttributeConstraintPredicateTextNotMatches extends JsonObject {
+    public AttributeConstraintPredicateTextNotMatches() { }
+    public AttributeConstraintPredicateTextNotMatches(ObjectNode json) { super(json); }
+    public String regex() { return readField("regex", STRING); }
+    public AttributeConstraintPredicateTextNotMatches regex(String value) { set("regex", value); return this; }
+  }
+
+  public static final class AttributeConstraintPredicate extends JsonObject {
+    public AttributeConstraintPredicate() { }
+    public AttributeConstraintPredicate(ObjectNode json) { super(json); }
+    public AttributeConstraintPredicateExists exists() { return readField("exists", objectOf(AttributeConstraintPredicateExists::new)); }
+    public AttributeConstraintPredicate exists(AttributeConstraintPredicateExists value) { set("exists", value); return this; }
+    public AttributeConstraintPredicateNotExists notExists() { return readField("not_exists", objectOf(AttributeConstraintPredicateNotExists::new)); }
+    public AttributeConstraintPredicate notExists(AttributeConstraintPredicateNotExists value) { set("not_exists", value); return this; }
+    public AttributeConstraintPredicateTextEquals textEquals() { return readField("text_equals", objectOf(AttributeConstraintPredicateTextEquals::new)); }
+    public AttributeConstraintPredicate textEquals(AttributeConstraintPredicateTextEquals value) { set("text_equals", value); return this; }
+    public AttributeConstraintPredicateTextNotEquals textNotEquals() { return readField("text_not_equals", objectOf(AttributeConstraintPredicateTextNotEquals::new)); }
+    public AttributeConstraintPredicate textNotEquals(AttributeConstraintPredicateTextNotEquals value) { set("text_not_equals", value); return this; }
+    public AttributeConstraintPredicateTextMatches textMatches() { return readField("text_matches", objectOf(AttributeConstraintPredicateTextMatches::new)); }
+    public AttributeConstraintPredicate textMatches(AttributeConstraintPredicateTextMatches value) { set("text_matches", value); return this; }
+    public AttributeConstraintPredicateTextNotMatches textNotMatches() { return readField("text_not_matches", objectOf(AttributeConstraintPredicateTextNotMatches::new)); }
+    public AttributeConstraintPredicate textNotMatches(AttributeConstraintPredicateTextNotMatches value) { set("text_not_matches", value); return this; }
+  }
+
+  public static final class AttributeConstraint extends JsonObject {
+    public AttributeConstraint() { }
+    public AttributeConstraint(ObjectNode json) { super(json); }
+    public AttributeConstraintSelector selector() { return readField("selector", objectOf(AttributeConstraintSelector::new)); }
+    public AttributeConstraint selector(AttributeConstraintSelector value) { set("selector", value); return this; }
+    public AttributeConstraintPredicate predicate() { return readField("predicate", objectOf(AttributeConstraintPredicate::new)); }
+    public AttributeConstraint predicate(AttributeConstraintPredicate value) { set("predicate", value); return this; }
+  }
+
+  public static final class FrameworkID extends JsonObject {
+    public FrameworkID() { }
+    public FrameworkID(ObjectNode json) { super(json); }
+    public String value() { return readField("value", STRING); }
+    public FrameworkID value(String value) { set("value", value); return this; }
+  }
+
+  public enum CallType implements JsonEnum {
+    UNKNOWN("UNKNOWN"), SUBSCRIBE("SUBSCRIBE"), TEARDOWN("TEARDOWN"), ACCEPT("ACCEPT"), DECLINE("DECLINE"), ACCEPT_INVERSE_OFFERS("ACCEPT_INVERSE_OFFERS"), DECLINE_INVERSE_OFFERS("DECLINE_INVERSE_OFFERS"), REVIVE("REVIVE"), KILL("KILL"), SHUTDOWN("SHUTDOWN"), ACKNOWLEDGE("ACKNOWLEDGE"), ACKNOWLEDGE_OPERATION_STATUS("ACKNOWLEDGE_OPERATION_STATUS"), RECONCILE("RECONCILE"), RECONCILE_OPERATIONS("RECONCILE_OPERATIONS"), MESSAGE("MESSAGE"), REQUEST("REQUEST"), SUPPRESS("SUPPRESS"), UPDATE_FRAMEWORK("UPDATE_FRAMEWORK"), UNRECOGNIZED(null);
+    private final String text;
+    CallType(String text) { this.text = text; }
+    @Override public String text() { return text; }
+  }
+
+  public enum FrameworkInfoCapabilityType implements JsonEnum {
+    UNKNOWN("UNKNOWN"), REVOCABLE_RESOURCES("REVOCABLE_RESOURCES"), TASK_KILLING_STATE("TASK_KILLING_STATE"), GPU_RESOURCES("GPU_RESOURCES"), SHARED_RESOURCES("SHARED_RESOURCES"), PARTITION_AWARE("PARTITION_AWARE"), MULTI_ROLE("MULTI_ROLE"), RESERVATION_REFINEMENT("RESERVATION_REFINEMENT"), REGION_AWARE("REGION_AWARE"), UNRECOGNIZED(null);
+    private final String text;
+    FrameworkInfoCapabilityType(String text) { this.text = text; }
+    @Override public String text() { return text; }
+  }
+
+  public static final class FrameworkInfoCapability extends JsonObject {
+    public FrameworkInfoCapability() { }
+    public FrameworkInfoCapability(ObjectNode json) { super(json); }
+    public FrameworkInfoCapabilityType type() { return readField("type", enumOf(FrameworkInfoCapabilityType.UNRECOGNIZED)); }
+    public String typeAsString() { return readField("type", STRING); }
+    public FrameworkInfoCapability type(FrameworkInfoCapabilityType value) { set("type", value); return this; }
+  }
+
+  public static final class OfferFiltersResourceQuantities extends JsonObject {
+    public OfferFiltersResourceQuantities() { }
+    public OfferFiltersResourceQuantities(ObjectNode json) { super(json); }
+    public Map<String, ValueScalar> quantities() { return readField("quantities", mapOf(objectOf(ValueScalar::new))); }
+    public OfferFiltersResourceQuantities quantities(Map<String, ValueScalar> value) { set("quantities", value); return this; }
+    public OfferFiltersResourceQuantities putQuantities(String key, ValueScalar value) { setEntry("quantities", key, value); return this; }
+  }
+
+  public static final class OfferFiltersMinAllocatableResources extends JsonObject {
+    public OfferFiltersMinAllocatableResources() { }
+    public OfferFiltersMinAllocatableResources(ObjectNode json) { super(json); }
+    public List<OfferFiltersResourceQuantities> quantities() { return readField("quantities", listOf(objectOf(OfferFiltersResourceQuantities::new))); }
+    public OfferFiltersMinAllocatableResources quantities(List<OfferFiltersResourceQuantities> value) { set("quantities", value); return this; }
+    public OfferFiltersMinAllocatableResources addQuantities(OfferFiltersResourceQuantities value) { appendItem("quantities", value); return this; }
+  }
+
+  public static final class OfferFilters extends JsonObject {
+    public OfferFilters() { }
+    public OfferFilters(ObjectNode json) { super(json); }
+    public OfferFiltersMinAllocatableResources minAllocatableResources() { return readField("min_allocatable_resources", objectOf(OfferFiltersMinAllocatableResources::new)); }
+    public OfferFilters minAllocatableResources(OfferFiltersMinAllocatableResources value) { set("min_allocatable_resources", value); return this; }
+  }
+
+  public static final class FrameworkInfo extends JsonObject {
+    public FrameworkInfo() { }
+    public FrameworkInfo(ObjectNode json) { super(json); }
+    public String user() { return readField("user", STRING); }
+    public FrameworkInfo user(String value) { set("user", value); return this; }
+    public String name() { return readField("name", STRING); }
+    public FrameworkInfo name(String value) { set("name", value); return this; }
+    public FrameworkID id() { return readField("id", objectOf(FrameworkID::new)); }
+    public FrameworkInfo id(FrameworkID value) { set("id", value); return this; }
+    public FrameworkInfo id(String value) { id(new FrameworkID().value(value)); return this; }
+    public Double failoverTimeout() { return readField("failover_timeout", DOUBLE); }
+    public FrameworkInfo failoverTimeout(double value) { set("failover_timeout", value); return this; }
+    public Boolean checkpoint() { return readField("checkpoint", BOOLEAN); }
+    public FrameworkInfo checkpoint(boolean value) { set("checkpoint", value); return this; }
+    public String role() { return readField("role", STRING); }
+    public FrameworkInfo role(String value) { set("role", value); return this; }
+    public String hostname() { return readField("hostname", STRING); }
+    public FrameworkInfo hostname(String value) { set("hostname", value); return this; }
+    public String principal() { return readField("principal", STRING); }
+    public FrameworkInfo principal(String value) { set("principal", value); return this; }
+    public String webuiUrl() { return readField("webui_url", STRING); }
+    public FrameworkInfo webuiUrl(String value) { set("webui_url", value); return this; }
+    public List<FrameworkInfoCapability> capabilities() { return readField("capabilities", listOf(objectOf(FrameworkInfoCapability::new))); }
+    public FrameworkInfo capabilities(List<FrameworkInfoCapability> value) { set("capabilities", value); return this; }
+    public FrameworkInfo addCapabilities(FrameworkInfoCapability value) { appendItem("capabilities", value); return this; }
+    public Labels labels() { return readField("labels", objectOf(Labels::new)); }
+    public FrameworkInfo labels(Labels value) { set("labels", value); return this; }
+    public List<String> roles() { return readField("roles", listOf(STRING)); }
+    public FrameworkInfo roles(List<String> value) { set("roles", value); return this; }
+    public FrameworkInfo addRoles(String value) { appendItem("roles", value); return this; }
+    public Map<String, OfferFilters> offerFilters() { return readField("offer_filters", mapOf(objectOf(OfferFilters::new))); }
+    public FrameworkInfo offerFilters(Map<String, OfferFilters> value) { set("offer_filters", value); return this; }
+    public FrameworkInfo putOfferFilters(String key, OfferFilters value) { setEntry("offer_filters", key, value); return this; }
+  }
+
+  public static final class OfferConstraintsRoleConstraintsGroup extends JsonObject {
+    public OfferConstraintsRoleConstraintsGroup() { }
+    public OfferConstraintsRoleConstraintsGroup(ObjectNode json) { super(json); }
+    public List<AttributeConstraint> attributeConstraints() { return readField("attribute_constraints", listOf(objectOf(AttributeConstraint::new))); }
+    public OfferConstraintsRoleConstraintsGroup attributeConstraints(List<AttributeConstraint> value) { set("attribute_constraints", value); return this; }
+    public OfferConstraintsRoleConstraintsGroup addAttributeConstraints(AttributeConstraint value) { appendItem("attribute_constraints", value); return this; }
+  }
+
+  public static final class OfferConstraintsRoleConstraints extends JsonObject {
+    public OfferConstraintsRoleConstraints() { }
+    public OfferConstraintsRoleConstraints(ObjectNode json) { super(json); }
+    public List<OfferConstraintsRoleConstraintsGroup> groups() { return readField("groups", listOf(objectOf(OfferConstraintsRoleConstraintsGroup::new))); }
+    public OfferConstraintsRoleConstraints groups(List<OfferConstraintsRoleConstraintsGroup> value) { set("groups", value); return this; }
+    public OfferConstraintsRoleConstraints addGroups(OfferConstraintsRoleConstraintsGroup value) { appendItem("groups", value); return this; }
+  }
+
+  public static final class OfferConstraints extends JsonObject {
+    public OfferConstraints() { }
+    public OfferConstraints(ObjectNode json) { super(json); }
+    public Map<String, OfferConstraintsRoleConstraints> roleConstraints() { return readField("role_constraints", mapOf(objectOf(OfferConstraintsRoleConstraints::new))); }
+    public OfferConstraints roleConstraints(Map<String, OfferConstraintsRoleConstraints> value) { set("role_constraints", value); return this; }
+    public OfferConstraints putRoleConstraints(String key, OfferConstraintsRoleConstraints value) { setEntry("role_constraints", key, value); return this; }
+  }
+
+  public static final class CallSubscribe extends JsonObject {
+    public CallSubscribe() { }
+    public CallSubscribe(ObjectNode json) { super(json); }
+    public FrameworkInfo frameworkInfo() { return readField("framework_info", objectOf(FrameworkInfo::new)); }
+    public CallSubscribe frameworkInfo(FrameworkInfo value) { set("framework_info", value); return this; }
+    public List<String> suppressedRoles() { return readField("suppressed_roles", listOf(STRING)); }
+    public CallSubscribe suppressedRoles(List<String> value) { set("suppressed_roles", value); return this; }
+    public CallSubscribe addSuppressedRoles(String value) { appendItem("suppressed_roles", value); return this; }
+    public OfferConstraints offerConstraints() { return readField("offer_constraints", objectOf(OfferConstraints::new)); }
+    public CallSubscribe offerConstraints(OfferConstraints value) { set("offer_constraints", value); return this; }
+  }
+
+  public static final class OfferID extends JsonObject {
+    public OfferID() { }
+    public OfferID(ObjectNode json) { super(json); }
+    public String value() { return readField("value", STRING); }
+    public OfferID value(String value) { set("value", value); return this; }
+  }
+
+  public enum OfferOperationType implements JsonEnum {
+    UNKNOWN("UNKNOWN"), LAUNCH("LAUNCH"), LAUNCH_GROUP("LAUNCH_GROUP"), RESERVE("RESERVE"), UNRESERVE("UNRESERVE"), CREATE("CREATE"), DESTROY("DESTROY"), GROW_VOLUME("GROW_VOLUME"), SHRINK_VOLUME("SHRINK_VOLUME"), CREATE_DISK("CREATE_DISK"), DESTROY_DISK("DESTROY_DISK"), UNRECOGNIZED(null);
+    private final String text;
+    OfferOperationType(String text) { this.text = text; }
+    @Override public String text() { return text; }
+  }
+
+  public static final class TaskID extends JsonObject {
+    public TaskID() { }
+    public TaskID(ObjectNode json) { super(json); }
+    public String value() { return readField("value", STRING); }
+    public TaskID value(String value) { set("value", value); return this; }
   }
 
   public static final class ExecutorID extends JsonObject {
@@ -1717,31 +1753,6 @@ public final class Mesos {
     public CgroupInfo cgroupInfo() { return readField("cgroup_info", objectOf(CgroupInfo::new)); }
     public Long executorPid() { return readField("executor_pid", LONG); }
     public ContainerID containerId() { return readField("container_id", objectOf(ContainerID::new)); }
-  }
-
-  public static final class DomainInfoFaultDomainRegionInfo extends JsonObject {
-    public DomainInfoFaultDomainRegionInfo() { }
-    public DomainInfoFaultDomainRegionInfo(ObjectNode json) { super(json); }
-    public String name() { return readField("name", STRING); }
-  }
-
-  public static final class DomainInfoFaultDomainZoneInfo extends JsonObject {
-    public DomainInfoFaultDomainZoneInfo() { }
-    public DomainInfoFaultDomainZoneInfo(ObjectNode json) { super(json); }
-    public String name() { return readField("name", STRING); }
-  }
-
-  public static final class DomainInfoFaultDomain extends JsonObject {
-    public DomainInfoFaultDomain() { }
-    public DomainInfoFaultDomain(ObjectNode json) { super(json); }
-    public DomainInfoFaultDomainRegionInfo region() { return readField("region", objectOf(DomainInfoFaultDomainRegionInfo::new)); }
-    public DomainInfoFaultDomainZoneInfo zone() { return readField("zone", objectOf(DomainInfoFaultDomainZoneInfo::new)); }
-  }
-
-  public static final class DomainInfo extends JsonObject {
-    public DomainInfo() { }
-    public DomainInfo(ObjectNode json) { super(json); }
-    public DomainInfoFaultDomain faultDomain() { return readField("fault_domain", objectOf(DomainInfoFaultDomain::new)); }
   }
 
   public enum EventType implements JsonEnum {
