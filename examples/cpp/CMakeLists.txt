@@ -12,6 +12,9 @@ target_link_libraries(run-tasks PRIVATE mesoctl::client)
 add_executable(shell-executor shell_executor.cpp)
 target_link_libraries(shell-executor PRIVATE mesoctl::client)
 
+add_executable(ticker ticker.cpp)
+target_link_libraries(ticker PRIVATE mesoctl::client)
+
 find_package(CURL REQUIRED)
 add_executable(crawler crawler.cpp)
 target_link_libraries(crawler PRIVATE mesoctl::client CURL::libcurl)

@@ -57,5 +57,6 @@ export async function install(): Promise<Programs> {
     example: [join(directory, 'example/run-tasks')],
     crawler: [join(directory, 'example/crawler')],
     executor: [join(directory, 'example/shell-executor')],
+    ticker: [join(directory, 'example/ticker')],
   };
 }

@@ -1,5 +1,6 @@
-/** The crawler example and the scheduler helpers of all libraries, with bound accounts on one secured cluster. */
+/** The crawler and ticker examples and the scheduler helpers of all libraries, with bound accounts on one secured cluster. */
 import { once } from 'node:events';
+import { writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
@@ -7,6 +8,7 @@ import { execa } from 'execa';
 import { afterAll, beforeAll, expect, onTestFinished, vi } from 'vitest';
 import { deferred } from '../../src/base/system/deferred.js';
 import type { OperatorClient } from '../../src/client/index.js';
+import { connect, executorInfo, executorTask, type Taken } from '../../src/sdk/index.js';
 import { SecuredCluster } from '../harness/secured-cluster.js';
 import { createSteps } from '../harness/steps.js';
 import { DEADLINE_MS } from './conformance-program.js';
@@ -129,6 +131,70 @@ step('the crawler gets every result across a leader kill, an agent restart and a
     expect([exitCode, stdout.split('\n'), requested.sort()], stderr).toEqual([0, lines, pages]);
   });
   expect(otherSite.requested).toEqual([]);
+});
+
+/** Starts the ticker example, and collects the lines of its stdout. */
+function startTicker({ env, programs }: User, argument: string) {
+  const [command = '', ...args] = programs.ticker;
+  const ticker = execa(command, [...args, argument], { env, extendEnv: false, reject: false, timeout: DEADLINE_MS });
+  let stdout = '';
+  ticker.stdout.on('data', (text) => {
+    stdout += text;
+  });
+  ticker.stderr.on('data', (text) => {
+    stderr += text;
+  });
+  const untilLine = (line: RegExp) => eventually(`the ticker prints ${line}`, async () => line.exec(stdout)?.[0]);
+  return { ticker, untilLine };
+}
+
+/** Returns the user with the token of a new account, which has the level `framework`. */
+async function asFramework(user: User, suffix: string): Promise<User> {
+  const { env, home, name } = user;
+  const access = await cluster.accessOf({ name: `${name}-${suffix}`, level: 'FRAMEWORK', roles: { names: [name] } });
+  const path = join(home, `${suffix}.token`);
+  writeFileSync(path, access.authorization?.()?.replace('Bearer ', '') ?? '', { mode: 0o600 });
+  return { ...user, env: { ...env, MESOCTL_TOKEN_FILE: path } };
+}
+
+step('the ticker reports progress, exchanges messages, and kills its task after a restart of the scheduler', () =>
+  each(async (owner) => {
+    const user = await asFramework(owner, 'ticker');
+    const first = startTicker(user, 'run');
+    const task = await first.untilLine(/(?<=^launched )\S+(?=\n)/m);
+    await first.untilLine(/^TASK_RUNNING: tick 1$/m);
+    await first.untilLine(/^message: got hello$/m);
+    first.ticker.kill('SIGKILL');
+    await first.ticker;
+    const { exitCode, stdout } = await startTicker(user, 'stop').ticker;
+    const lines = stdout.split('\n');
+    expect([exitCode, lines[0], lines.at(-1)], stderr).toEqual([
+      0,
+      `taking over ${task}`,
+      'TASK_KILLED: had 5 s to stop',
+    ]);
+    expect(await startTicker(user, 'stop').ticker).toMatchObject({ exitCode: 1, stderr: 'Nothing to stop.' });
+  }),
+);
+
+step('an account of level framework reads the output of its crashed executor', async () => {
+  const { env, home, name } = await asFramework(users[0], 'crash');
+  const { address: masters } = await findLeader(cluster, operator);
+  const caFile = join(home, 'ca.pem');
+  const client = await connect({ masters, caFile, tokenFile: env.MESOCTL_TOKEN_FILE });
+  onTestFinished(() => client.close());
+  const scheduler = await client.scheduler({ name: 'crash', role: name });
+  const executor = executorInfo('crash', 'echo no such module >&2; exit 1');
+  let taken: Taken | undefined;
+  for await (const event of scheduler) {
+    if (event.type === 'OFFER' && !taken) {
+      taken = event.take({ cpus: 0.1, mem: 32, executor });
+      if (taken) event.launch(executorTask('crash', '', taken));
+    }
+    if (event.type === 'UPDATE' && event.isTerminal) await scheduler.teardown();
+  }
+  const { all } = await execa('mesoctl', ['task', 'logs', 'crash', '--stderr'], { env, extendEnv: false, all: true });
+  expect(all).toContain('no such module');
 });
 
 async function readAgent() {

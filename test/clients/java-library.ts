@@ -76,5 +76,6 @@ export async function install(): Promise<Programs> {
     example: commandOf('RunTasks'),
     crawler: commandOf('Crawler'),
     executor: commandOf('ShellExecutor'),
+    ticker: commandOf('Ticker'),
   };
 }

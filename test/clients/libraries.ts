@@ -9,6 +9,8 @@ export interface Programs {
   /** The crawler and the shell executor in examples/. */
   readonly crawler: readonly string[];
   readonly executor: readonly string[];
+  /** The framework of docs/frameworks/complete-framework.md. */
+  readonly ticker: readonly string[];
 }
 
 export interface Library {

@@ -43,5 +43,6 @@ export async function install(): Promise<Programs & { readonly python: string; r
     example: [python, join(source, 'examples/python/run_tasks.py')],
     crawler: [python, join(source, 'examples/python/crawler.py')],
     executor: [python, join(source, 'examples/python/shell_executor.py')],
+    ticker: [python, join(source, 'examples/python/ticker.py')],
   };
 }

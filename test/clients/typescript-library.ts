@@ -35,5 +35,6 @@ export async function install(): Promise<Programs> {
     example: [process.execPath, join(source, EXAMPLES, 'run-tasks-sdk.mjs')],
     crawler: [process.execPath, join(source, EXAMPLES, 'crawler.mjs')],
     executor: [process.execPath, join(source, EXAMPLES, 'shell-executor.mjs')],
+    ticker: [process.execPath, join(source, EXAMPLES, 'ticker.mjs')],
   };
 }
