@@ -289,7 +289,7 @@ struct AppDocument {
   std::string kind{"app"};
   /// Names the workload, for example `shop/web`. Each part between the slashes can contain a-z, 0-9, `-` and `.`.
   std::string name{};
-  /// Assigns the tasks to a role. The tasks use that role's resources and count against its quota. If your account is restricted to exactly one role, that role is the default. Otherwise, projects and apps with a persistent volume default to the role `marathon`, and all other workloads default to `*`.
+  /// Assigns the tasks to a role. The tasks use that role's resources and count against its quota. If your account is restricted to one role, that role is the default. So is the first of several roles, unless they include `*` or `marathon`. Otherwise, projects and apps with a persistent volume default to the role `marathon`, and all other workloads default to `*`.
   std::optional<std::string> role{};
   /// Backs up the persistent volumes of an app or of a whole project. The keys are `secret`, `cron`, `timezone`, `keep`, `max_pause` and `exclude`.
   Box<BackupSpec> backup{};
@@ -421,7 +421,7 @@ struct JobDocument {
   std::string kind{"job"};
   /// Names the workload, for example `shop/web`. Each part between the slashes can contain a-z, 0-9, `-` and `.`.
   std::optional<std::string> name{};
-  /// Assigns the tasks to a role. The tasks use that role's resources and count against its quota. If your account is restricted to exactly one role, that role is the default. Otherwise, projects and apps with a persistent volume default to the role `marathon`, and all other workloads default to `*`.
+  /// Assigns the tasks to a role. The tasks use that role's resources and count against its quota. If your account is restricted to one role, that role is the default. So is the first of several roles, unless they include `*` or `marathon`. Otherwise, projects and apps with a persistent volume default to the role `marathon`, and all other workloads default to `*`.
   std::optional<std::string> role{};
   /// Attaches labels to the workload and its tasks.
   Box<std::map<std::string, std::string>> labels{};
@@ -577,7 +577,7 @@ struct PodDocument {
   std::string kind{"pod"};
   /// Names the workload, for example `shop/web`. Each part between the slashes can contain a-z, 0-9, `-` and `.`.
   std::string name{};
-  /// Assigns the tasks to a role. The tasks use that role's resources and count against its quota. If your account is restricted to exactly one role, that role is the default. Otherwise, projects and apps with a persistent volume default to the role `marathon`, and all other workloads default to `*`.
+  /// Assigns the tasks to a role. The tasks use that role's resources and count against its quota. If your account is restricted to one role, that role is the default. So is the first of several roles, unless they include `*` or `marathon`. Otherwise, projects and apps with a persistent volume default to the role `marathon`, and all other workloads default to `*`.
   std::optional<std::string> role{};
   /// Attaches labels to the workload and its tasks.
   Box<std::map<std::string, std::string>> labels{};
@@ -824,7 +824,7 @@ struct ProjectDocument {
   std::string kind{"project"};
   /// Names the project, for example `shop`. The name can contain a-z, 0-9 and `-`.
   std::string name{};
-  /// Assigns the tasks to a role. The tasks use that role's resources and count against its quota. If your account is restricted to exactly one role, that role is the default. Otherwise, projects and apps with a persistent volume default to the role `marathon`, and all other workloads default to `*`.
+  /// Assigns the tasks to a role. The tasks use that role's resources and count against its quota. If your account is restricted to one role, that role is the default. So is the first of several roles, unless they include `*` or `marathon`. Otherwise, projects and apps with a persistent volume default to the role `marathon`, and all other workloads default to `*`.
   std::optional<std::string> role{};
   /// Attaches labels to the workload and its tasks.
   Box<std::map<std::string, std::string>> labels{};

@@ -207,7 +207,7 @@ class AppDocument(TypedDict):
     name: str
     """Names the workload, for example `shop/web`. Each part between the slashes can contain a-z, 0-9, `-` and `.`."""
     role: NotRequired[str]
-    """Assigns the tasks to a role. The tasks use that role's resources and count against its quota. If your account is restricted to exactly one role, that role is the default. Otherwise, projects and apps with a persistent volume default to the role `marathon`, and all other workloads default to `*`."""
+    """Assigns the tasks to a role. The tasks use that role's resources and count against its quota. If your account is restricted to one role, that role is the default. So is the first of several roles, unless they include `*` or `marathon`. Otherwise, projects and apps with a persistent volume default to the role `marathon`, and all other workloads default to `*`."""
     backup: NotRequired[BackupSpec]
     """Backs up the persistent volumes of an app or of a whole project. The keys are `secret`, `cron`, `timezone`, `keep`, `max_pause` and `exclude`."""
     labels: NotRequired[Mapping[str, str]]
@@ -331,7 +331,7 @@ class JobDocument(TypedDict):
     name: NotRequired[str]
     """Names the workload, for example `shop/web`. Each part between the slashes can contain a-z, 0-9, `-` and `.`."""
     role: NotRequired[str]
-    """Assigns the tasks to a role. The tasks use that role's resources and count against its quota. If your account is restricted to exactly one role, that role is the default. Otherwise, projects and apps with a persistent volume default to the role `marathon`, and all other workloads default to `*`."""
+    """Assigns the tasks to a role. The tasks use that role's resources and count against its quota. If your account is restricted to one role, that role is the default. So is the first of several roles, unless they include `*` or `marathon`. Otherwise, projects and apps with a persistent volume default to the role `marathon`, and all other workloads default to `*`."""
     labels: NotRequired[Mapping[str, str]]
     """Attaches labels to the workload and its tasks."""
     network: NotRequired[str]
@@ -479,7 +479,7 @@ class PodDocument(TypedDict):
     name: str
     """Names the workload, for example `shop/web`. Each part between the slashes can contain a-z, 0-9, `-` and `.`."""
     role: NotRequired[str]
-    """Assigns the tasks to a role. The tasks use that role's resources and count against its quota. If your account is restricted to exactly one role, that role is the default. Otherwise, projects and apps with a persistent volume default to the role `marathon`, and all other workloads default to `*`."""
+    """Assigns the tasks to a role. The tasks use that role's resources and count against its quota. If your account is restricted to one role, that role is the default. So is the first of several roles, unless they include `*` or `marathon`. Otherwise, projects and apps with a persistent volume default to the role `marathon`, and all other workloads default to `*`."""
     labels: NotRequired[Mapping[str, str]]
     """Attaches labels to the workload and its tasks."""
     network: NotRequired[str]
@@ -696,7 +696,7 @@ class ProjectDocument(TypedDict):
     name: str
     """Names the project, for example `shop`. The name can contain a-z, 0-9 and `-`."""
     role: NotRequired[str]
-    """Assigns the tasks to a role. The tasks use that role's resources and count against its quota. If your account is restricted to exactly one role, that role is the default. Otherwise, projects and apps with a persistent volume default to the role `marathon`, and all other workloads default to `*`."""
+    """Assigns the tasks to a role. The tasks use that role's resources and count against its quota. If your account is restricted to one role, that role is the default. So is the first of several roles, unless they include `*` or `marathon`. Otherwise, projects and apps with a persistent volume default to the role `marathon`, and all other workloads default to `*`."""
     labels: NotRequired[Mapping[str, str]]
     """Attaches labels to the workload and its tasks."""
     services: Mapping[str, ProjectServiceSpec]
@@ -1690,7 +1690,7 @@ class RunDocument(TypedDict):
     name: NotRequired[str]
     """Names the workload, for example `shop/web`. Each part between the slashes can contain a-z, 0-9, `-` and `.`."""
     role: NotRequired[str]
-    """Assigns the tasks to a role. The tasks use that role's resources and count against its quota. If your account is restricted to exactly one role, that role is the default. Otherwise, projects and apps with a persistent volume default to the role `marathon`, and all other workloads default to `*`."""
+    """Assigns the tasks to a role. The tasks use that role's resources and count against its quota. If your account is restricted to one role, that role is the default. So is the first of several roles, unless they include `*` or `marathon`. Otherwise, projects and apps with a persistent volume default to the role `marathon`, and all other workloads default to `*`."""
     labels: NotRequired[Mapping[str, str]]
     """Attaches labels to the workload and its tasks."""
     network: NotRequired[str]

@@ -443,9 +443,9 @@ public final class Types {
     public String name() { return readField("name", STRING); }
     /** Names the workload, for example <code>shop/web</code>. Each part between the slashes can contain a-z, 0-9, <code>-</code> and <code>.</code>. */
     public AppDocument name(String value) { set("name", value); return this; }
-    /** Assigns the tasks to a role. The tasks use that role's resources and count against its quota. If your account is restricted to exactly one role, that role is the default. Otherwise, projects and apps with a persistent volume default to the role <code>marathon</code>, and all other workloads default to <code>*</code>. */
+    /** Assigns the tasks to a role. The tasks use that role's resources and count against its quota. If your account is restricted to one role, that role is the default. So is the first of several roles, unless they include <code>*</code> or <code>marathon</code>. Otherwise, projects and apps with a persistent volume default to the role <code>marathon</code>, and all other workloads default to <code>*</code>. */
     public String role() { return readField("role", STRING); }
-    /** Assigns the tasks to a role. The tasks use that role's resources and count against its quota. If your account is restricted to exactly one role, that role is the default. Otherwise, projects and apps with a persistent volume default to the role <code>marathon</code>, and all other workloads default to <code>*</code>. */
+    /** Assigns the tasks to a role. The tasks use that role's resources and count against its quota. If your account is restricted to one role, that role is the default. So is the first of several roles, unless they include <code>*</code> or <code>marathon</code>. Otherwise, projects and apps with a persistent volume default to the role <code>marathon</code>, and all other workloads default to <code>*</code>. */
     public AppDocument role(String value) { set("role", value); return this; }
     /** Backs up the persistent volumes of an app or of a whole project. The keys are <code>secret</code>, <code>cron</code>, <code>timezone</code>, <code>keep</code>, <code>max_pause</code> and <code>exclude</code>. */
     public BackupSpec backup() { return readField("backup", objectOf(BackupSpec::new)); }
@@ -769,9 +769,9 @@ public final class Types {
     public String name() { return readField("name", STRING); }
     /** Names the workload, for example <code>shop/web</code>. Each part between the slashes can contain a-z, 0-9, <code>-</code> and <code>.</code>. */
     public JobDocument name(String value) { set("name", value); return this; }
-    /** Assigns the tasks to a role. The tasks use that role's resources and count against its quota. If your account is restricted to exactly one role, that role is the default. Otherwise, projects and apps with a persistent volume default to the role <code>marathon</code>, and all other workloads default to <code>*</code>. */
+    /** Assigns the tasks to a role. The tasks use that role's resources and count against its quota. If your account is restricted to one role, that role is the default. So is the first of several roles, unless they include <code>*</code> or <code>marathon</code>. Otherwise, projects and apps with a persistent volume default to the role <code>marathon</code>, and all other workloads default to <code>*</code>. */
     public String role() { return readField("role", STRING); }
-    /** Assigns the tasks to a role. The tasks use that role's resources and count against its quota. If your account is restricted to exactly one role, that role is the default. Otherwise, projects and apps with a persistent volume default to the role <code>marathon</code>, and all other workloads default to <code>*</code>. */
+    /** Assigns the tasks to a role. The tasks use that role's resources and count against its quota. If your account is restricted to one role, that role is the default. So is the first of several roles, unless they include <code>*</code> or <code>marathon</code>. Otherwise, projects and apps with a persistent volume default to the role <code>marathon</code>, and all other workloads default to <code>*</code>. */
     public JobDocument role(String value) { set("role", value); return this; }
     /** Attaches labels to the workload and its tasks. */
     public Map<String, String> labels() { return readField("labels", mapOf(STRING)); }
@@ -1163,9 +1163,9 @@ public final class Types {
     public String name() { return readField("name", STRING); }
     /** Names the workload, for example <code>shop/web</code>. Each part between the slashes can contain a-z, 0-9, <code>-</code> and <code>.</code>. */
     public PodDocument name(String value) { set("name", value); return this; }
-    /** Assigns the tasks to a role. The tasks use that role's resources and count against its quota. If your account is restricted to exactly one role, that role is the default. Otherwise, projects and apps with a persistent volume default to the role <code>marathon</code>, and all other workloads default to <code>*</code>. */
+    /** Assigns the tasks to a role. The tasks use that role's resources and count against its quota. If your account is restricted to one role, that role is the default. So is the first of several roles, unless they include <code>*</code> or <code>marathon</code>. Otherwise, projects and apps with a persistent volume default to the role <code>marathon</code>, and all other workloads default to <code>*</code>. */
     public String role() { return readField("role", STRING); }
-    /** Assigns the tasks to a role. The tasks use that role's resources and count against its quota. If your account is restricted to exactly one role, that role is the default. Otherwise, projects and apps with a persistent volume default to the role <code>marathon</code>, and all other workloads default to <code>*</code>. */
+    /** Assigns the tasks to a role. The tasks use that role's resources and count against its quota. If your account is restricted to one role, that role is the default. So is the first of several roles, unless they include <code>*</code> or <code>marathon</code>. Otherwise, projects and apps with a persistent volume default to the role <code>marathon</code>, and all other workloads default to <code>*</code>. */
     public PodDocument role(String value) { set("role", value); return this; }
     /** Attaches labels to the workload and its tasks. */
     public Map<String, String> labels() { return readField("labels", mapOf(STRING)); }
@@ -1727,9 +1727,9 @@ public final class Types {
     public String name() { return readField("name", STRING); }
     /** Names the project, for example <code>shop</code>. The name can contain a-z, 0-9 and <code>-</code>. */
     public ProjectDocument name(String value) { set("name", value); return this; }
-    /** Assigns the tasks to a role. The tasks use that role's resources and count against its quota. If your account is restricted to exactly one role, that role is the default. Otherwise, projects and apps with a persistent volume default to the role <code>marathon</code>, and all other workloads default to <code>*</code>. */
+    /** Assigns the tasks to a role. The tasks use that role's resources and count against its quota. If your account is restricted to one role, that role is the default. So is the first of several roles, unless they include <code>*</code> or <code>marathon</code>. Otherwise, projects and apps with a persistent volume default to the role <code>marathon</code>, and all other workloads default to <code>*</code>. */
     public String role() { return readField("role", STRING); }
-    /** Assigns the tasks to a role. The tasks use that role's resources and count against its quota. If your account is restricted to exactly one role, that role is the default. Otherwise, projects and apps with a persistent volume default to the role <code>marathon</code>, and all other workloads default to <code>*</code>. */
+    /** Assigns the tasks to a role. The tasks use that role's resources and count against its quota. If your account is restricted to one role, that role is the default. So is the first of several roles, unless they include <code>*</code> or <code>marathon</code>. Otherwise, projects and apps with a persistent volume default to the role <code>marathon</code>, and all other workloads default to <code>*</code>. */
     public ProjectDocument role(String value) { set("role", value); return this; }
     /** Attaches labels to the workload and its tasks. */
     public Map<String, String> labels() { return readField("labels", mapOf(STRING)); }
