@@ -21,6 +21,9 @@
     <module name="EqualsHashCode"/>
     <module name="FinalClass"/>
     <module name="InvalidJavadocPosition"/>
+    <module name="JavadocVariable">
+      <property name="accessModifiers" value="public"/>
+    </module>
     <module name="LocalVariableName"/>
     <module name="MemberName"/>
     <module name="MethodLength">

@@ -14,8 +14,11 @@ export function nextBackoffMs(previousMs: number, maxMs: number, factor = 2): nu
   return Math.min(maxMs, previousMs * factor);
 }
 
+/** The range of an exponential backoff. */
 export interface BackOffOptions {
+  /** The first delay, before jitter. */
   readonly firstMs: number;
+  /** The longest delay. */
   readonly maxMs: number;
 }
 

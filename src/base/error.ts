@@ -101,12 +101,17 @@ export interface MesoErrorOptions {
   readonly suggestions?: readonly string[];
 }
 
+/** The error of mesoctl and its SDK. Decide by its `code`, never by its message. */
 export class MesoError extends Error {
+  /** The same for all subclasses. */
   override readonly name = 'MesoError';
+  /** Plain data, depending on `code`. */
   readonly details: Readonly<Record<string, unknown>>;
+  /** Possible remedies, usually commands. */
   readonly suggestions: readonly string[];
 
   constructor(
+    /** A stable name of the cause. */
     readonly code: MesoErrorCode,
     message: string,
     options: MesoErrorOptions = {},

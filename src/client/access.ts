@@ -3,6 +3,7 @@ import type { TlsTrustConfig } from '../net/trust.js';
 import type { NodeRole } from '../security/identity.js';
 import { MasterRelay } from './master-relay.js';
 
+/** How a client verifies the cluster, and authenticates to it. */
 export interface Access {
   /**
    * The cluster's CA certificates, in PEM. If set, connections use TLS and accept only nodes signed by these CAs,

@@ -18,6 +18,7 @@ import { readBody, sendRequest } from './http-request.js';
 import { decodeMessage, type MessageFormat, mediaHeaders } from './message-codec.js';
 import { connectionFailureToError, readResponseError } from './response-error.js';
 
+/** The options of an `AgentClient`. */
 export interface AgentClientOptions {
   /** The agent's address, as `HOST:PORT` or parsed. `addressOfOffer` extracts it from an offer. */
   readonly agent: string | Address;
@@ -31,7 +32,9 @@ export interface AgentClientOptions {
 
 /** A chunk of a file, with the file's current total size. */
 export interface FilePart {
+  /** The size of the whole file. */
   readonly sizeBytes: number;
+  /** The bytes from the requested offset. */
   readonly data: Uint8Array;
 }
 
@@ -57,6 +60,7 @@ interface ApiCallSpec<Call extends object, Response extends object> {
   readonly onHeaders?: (headers: IncomingHttpHeaders) => void;
 }
 
+/** A client of one agent's operator API. */
 export class AgentClient {
   readonly #address: Address;
   readonly #format: MessageFormat;
@@ -75,6 +79,7 @@ export class AgentClient {
     this.#connections = createConnectionPool(4, this.#access?.trust);
   }
 
+  /** The agent's address. */
   get address(): Address {
     return this.#address;
   }
@@ -181,6 +186,7 @@ export class AgentClient {
     }
   }
 
+  /** Returns the agent's frameworks, executors and tasks. */
   async getState(signal?: AbortSignal): Promise<agent.Response_GetState> {
     return (await this.call({ type: 'GET_STATE' }, signal)).get_state ?? {};
   }

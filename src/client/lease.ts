@@ -16,6 +16,7 @@ import type * as extension from '../wire/gen/mesoctl-api.js';
 import type * as wire from '../wire/gen/mesoctl-store.js';
 import type { OperatorClient } from './operator-client.js';
 
+/** The options of `Store.lease`. */
 export interface LeaseOptions {
   /** Time to live of the lease, in ms. Must be between 2 and 60 seconds. */
   readonly ttlMs: number;
@@ -35,6 +36,7 @@ export interface LeaseOptions {
   readonly graceMs?: (() => number) | undefined;
 }
 
+/** A lease that this process holds, and renews in the background. */
 export interface Lease {
   /** Lease ID for the `Mesoctl-Lease` header, in the form "NAMESPACE/NAME/TOKEN". */
   readonly id: string;

@@ -14,6 +14,7 @@
 import { isNotFound } from '../base/error.js';
 import type * as mesos from '../wire/gen/mesos.js';
 
+/** Reads the directory that has the followed file and its rotated predecessors. */
 export interface FileSource {
   /** Lists the directory's entries. */
   list(): Promise<readonly mesos.FileInfo[]>;
@@ -23,6 +24,7 @@ export interface FileSource {
 
 /** The result of one `LogFollower.step` call. */
 export interface LogStep {
+  /** The new bytes, in order. */
   readonly data: readonly Uint8Array[];
   /** True if output is missing before `data`, because old files were deleted before they were read. */
   readonly skipped: boolean;
@@ -30,6 +32,7 @@ export interface LogStep {
   readonly isAtEnd: boolean;
 }
 
+/** The options of a `LogFollower`. */
 export interface LogFollowerOptions {
   /** Starts this many bytes before the current end of the log. By default, starts at the beginning. */
   readonly lastBytes?: number | undefined;
@@ -56,6 +59,7 @@ const ATTEMPTS = 8;
 const NOTHING: LogStep = { data: [], skipped: false, isAtEnd: true };
 const AGAIN: LogStep = { data: [], skipped: false, isAtEnd: false };
 
+/** Follows a sandbox file across log rotations, without losing or repeating a byte. */
 export class LogFollower {
   readonly #source: FileSource;
   readonly #name: string;

@@ -7,9 +7,13 @@ import { RemainingOffer, scalarToMilli } from './remaining-offer.js';
 
 /** Requested amounts: `cpus` in cores, `mem` and `disk` in MB. */
 export interface ScalarRequest {
+  /** The number of CPUs, which may be fractional. */
   readonly cpus?: number | undefined;
+  /** Memory, in MB. */
   readonly mem?: number | undefined;
+  /** Disk space, in MB. */
   readonly disk?: number | undefined;
+  /** The number of GPUs. */
   readonly gpus?: number | undefined;
 }
 
@@ -32,6 +36,7 @@ export function takeScalars(
 
 /** Ports selected from an offer, with the corresponding resources. */
 export interface TakenPorts {
+  /** The resources to add to the task. */
   readonly resources: mesos.Resource[];
   /** Selected port numbers, in request order. */
   readonly ports: readonly number[];

@@ -25,6 +25,7 @@ import { createAgentTicketAccess } from './renewed-access.js';
 import { connectionFailureToError, explainMissingExtensionApi, readResponseError } from './response-error.js';
 import { type Disconnected, type HeartbeatOptions, subscribe, subscribeInBatches } from './subscription.js';
 
+/** The options of an `OperatorClient`. */
 export interface OperatorClientOptions extends Omit<LeaderRouteOptions, 'masters'> {
   /** Master addresses, either parsed or as `HOST:PORT[,HOST:PORT...]`. */
   readonly masters: string | readonly Address[];
@@ -34,7 +35,9 @@ export interface OperatorClientOptions extends Omit<LeaderRouteOptions, 'masters
   readonly timeoutMs?: number | undefined;
 }
 
+/** The options of every call. */
 export interface CallOptions {
+  /** Cancels the call. */
   readonly signal?: AbortSignal | undefined;
 }
 
@@ -71,6 +74,7 @@ interface SignInCode {
   readonly expires_at: number;
 }
 
+/** The options of the operator event stream. */
 export interface WatchOptions {
   /** Keeps retrying if the first attempt finds no master. Defaults to false. */
   readonly waitForMaster?: boolean | undefined;
@@ -118,6 +122,7 @@ const EXTENSION_API: Exchange<extension.Call, extension.Response> = {
   responseType: extension.Response,
 };
 
+/** A client of the leading master's operator API and extension API. */
 export class OperatorClient {
   readonly #options: LeaderRouteOptions;
   readonly #route: LeaderRoute;
@@ -151,18 +156,22 @@ export class OperatorClient {
     return this.#exchange(EXTENSION_API, call, { what: call.update?.type ?? call.type ?? 'UNKNOWN', ...options });
   }
 
+  /** Returns the agents, frameworks, executors and tasks, as one snapshot. */
   async getState(options: CallOptions = {}): Promise<master.Response_GetState> {
     return (await this.call({ type: 'GET_STATE' }, options)).get_state ?? {};
   }
 
+  /** Returns the registered agents. */
   async getAgents(options: CallOptions = {}): Promise<readonly master.Response_GetAgents_Agent[]> {
     return (await this.call({ type: 'GET_AGENTS' }, options)).get_agents?.agents ?? [];
   }
 
+  /** Returns the current and the completed frameworks. */
   async getFrameworks(options: CallOptions = {}): Promise<master.Response_GetFrameworks> {
     return (await this.call({ type: 'GET_FRAMEWORKS' }, options)).get_frameworks ?? {};
   }
 
+  /** Returns the current, unreachable and completed tasks. */
   async getTasks(options: CallOptions = {}): Promise<master.Response_GetTasks> {
     return (await this.call({ type: 'GET_TASKS' }, options)).get_tasks ?? {};
   }

@@ -35,17 +35,21 @@ import { bufferedResponseToError, connectionFailureToError, readResponseError } 
 import { type SchedulerEvent, toSchedulerEvent, type WireSchedulerEvent } from './scheduler-events.js';
 import { subscribeInBatches } from './subscription.js';
 
+/** The options of a `SchedulerClient`. */
 export interface SchedulerClientOptions extends Omit<LeaderRouteOptions, 'masters'> {
   /** Master addresses, either parsed or as `HOST:PORT[,HOST:PORT...]`. */
   readonly masters: string | readonly Address[];
   /** If `id` is set, this client takes over that existing framework. */
   readonly framework: mesos.FrameworkInfo;
+  /** The roles that get no offers until `revive`. */
   readonly suppressedRoles?: readonly string[] | undefined;
   /** Called for each subscription. If it returns true, all roles are suppressed, so no offer arrives before `revive`. */
   readonly subscribesSuppressed?: (() => boolean) | undefined;
+  /** Restricts the offers of each role to matching agents. */
   readonly offerConstraints?: scheduler.OfferConstraints | undefined;
   /** Wire format. Defaults to protobuf. */
   readonly format?: MessageFormat | undefined;
+  /** The delays between reconnections. */
   readonly backOff?: BackOffOptions | undefined;
   /** Keeps retrying if no master responds at first. By default, the first failure is thrown. */
   readonly waitForMaster?: boolean | undefined;
@@ -62,8 +66,11 @@ export interface SchedulerClientOptions extends Omit<LeaderRouteOptions, 'master
   readonly signal?: AbortSignal | undefined;
 }
 
+/** The options of `SchedulerClient.kill`. */
 export interface KillOptions {
+  /** The task's agent, if it is known. */
   readonly agentId?: mesos.AgentID | undefined;
+  /** Replaces the task's own kill policy. */
   readonly killPolicy?: mesos.KillPolicy | undefined;
 }
 
@@ -102,6 +109,10 @@ const REPEATABLE: ReadonlySet<scheduler.Call_Type> = new Set([
   'SHUTDOWN',
 ]);
 
+/**
+ * A client of the scheduler API that follows the leader. It leaves acknowledgements and reconciliation to its caller,
+ * unlike the `Scheduler` of `Client.scheduler`.
+ */
 export class SchedulerClient {
   readonly #masters: readonly Address[];
   readonly #route: LeaderRoute;
@@ -141,14 +152,17 @@ export class SchedulerClient {
     return this.#framework.id;
   }
 
+  /** The framework's current roles. */
   get roles(): readonly string[] {
     return rolesOf(this.#framework);
   }
 
+  /** Whether a subscription is open, which calls need. */
   get isSubscribed(): boolean {
     return this.#stream !== undefined;
   }
 
+  /** Whether the master of this subscription has agreed to `taskDigests`. */
   get hasTaskDigests(): boolean {
     return this.#stream?.hasTaskDigests === true;
   }
@@ -218,11 +232,13 @@ export class SchedulerClient {
     return this.accept(offerIds, [{ type: 'LAUNCH', launch: { task_infos: [...tasks] } }], filters);
   }
 
+  /** Declines offers. `filters` says how long their resources are not offered again. */
   decline(offerIds: readonly mesos.OfferID[], filters?: mesos.Filters): Promise<void> {
     const decline = { offer_ids: [...offerIds], filters };
     return this.#send({ type: 'DECLINE', framework_id: this.#framework.id, decline });
   }
 
+  /** Tells the master that the framework can release these resources in time. */
   async acceptInverseOffers(inverseOfferIds: readonly mesos.OfferID[], filters?: mesos.Filters): Promise<void> {
     await this.call({
       type: 'ACCEPT_INVERSE_OFFERS',
@@ -230,6 +246,7 @@ export class SchedulerClient {
     });
   }
 
+  /** Tells the master that the framework may not release these resources in time. */
   async declineInverseOffers(inverseOfferIds: readonly mesos.OfferID[], filters?: mesos.Filters): Promise<void> {
     await this.call({
       type: 'DECLINE_INVERSE_OFFERS',
@@ -258,6 +275,7 @@ export class SchedulerClient {
     });
   }
 
+  /** Shuts down a custom executor, with its tasks. */
   async shutdownExecutor(executorId: mesos.ExecutorID, agentId: mesos.AgentID): Promise<void> {
     await this.call({ type: 'SHUTDOWN', shutdown: { executor_id: executorId, agent_id: agentId } });
   }
@@ -293,6 +311,7 @@ export class SchedulerClient {
     this.#send(call).then(sent.resolve, sent.reject);
   }
 
+  /** Acknowledges an operation's status, unless it needs no acknowledgement. */
   async acknowledgeOperation(status: mesos.OperationStatus): Promise<void> {
     const { uuid, agent_id, resource_provider_id, operation_id } = status;
     if (uuid === undefined || operation_id === undefined) return;
@@ -307,6 +326,7 @@ export class SchedulerClient {
     await this.call({ type: 'RECONCILE', reconcile: { tasks: [...tasks] } });
   }
 
+  /** Requests the status of these operations, by default of all. */
   async reconcileOperations(operations: readonly scheduler.Call_ReconcileOperations_Operation[] = []): Promise<void> {
     await this.call({ type: 'RECONCILE_OPERATIONS', reconcile_operations: { operations: [...operations] } });
   }

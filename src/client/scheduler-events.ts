@@ -5,6 +5,7 @@ import type * as mesos from '../wire/gen/mesos.js';
 import type * as scheduler from '../wire/gen/scheduler.js';
 import type { Disconnected } from './subscription.js';
 
+/** An event of a `SchedulerClient`. A `Scheduler` yields a `DriverEvent` instead. */
 export type SchedulerEvent =
   /** The first event of each connection. Carries the assigned `framework_id`. */
   | { readonly type: 'SUBSCRIBED'; readonly subscribed: scheduler.Event_Subscribed }

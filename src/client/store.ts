@@ -24,14 +24,19 @@ import { type Disconnected, subscribe } from './subscription.js';
 
 export type { Lease, LeaseOptions } from './lease.js';
 
+/** A stored value. */
 export interface StoreEntry {
+  /** The key within the namespace. */
   readonly key: string;
+  /** Arbitrary bytes. */
   readonly value: Uint8Array;
   /** Revision of the write that set this value. Revisions increase with every write to the store. */
   readonly revision: number;
 }
 
+/** One change of a `Store.write`. */
 export interface StoreChange {
+  /** The key to set or delete. */
   readonly key: string;
   /** The new value, or undefined to delete the key. */
   readonly value: Uint8Array | undefined;
@@ -49,14 +54,17 @@ export type StoreEvent =
   | { readonly type: 'SNAPSHOT_END' }
   | Disconnected;
 
+/** An entry in a `StoreEvent`. */
 export interface WatchedEntry extends Omit<StoreEntry, 'value'> {
   /** Undefined if the key was deleted. */
   readonly value: Uint8Array | undefined;
 }
 
+/** The calls of a `Store`, without its watches. */
 export interface StoreClient {
   /** Yields all entries under `prefix` in key order, fetching them page by page. */
   list(prefix: string): AsyncIterable<StoreEntry>;
+  /** Returns the entries of those keys that exist. */
   read(keys: readonly string[]): Promise<readonly StoreEntry[]>;
   /**
    * Applies the changes atomically and resolves with the new revision. Rejects with REFUSED if a revision does not
@@ -72,8 +80,11 @@ export interface StoreClient {
   holderOf(name: string): Promise<LeaseHolder | undefined>;
 }
 
+/** The process that holds a lease. */
 export interface LeaseHolder {
+  /** The `holder` of its `LeaseOptions`. */
   readonly holder: string;
+  /** The `value` of its `LeaseOptions`. */
   readonly value: string;
 }
 
@@ -86,6 +97,7 @@ export interface StoreCapacity {
   readonly totalBytes?: number | undefined;
 }
 
+/** The options of a `Store`. */
 export interface StoreOptions extends Omit<LeaderRouteOptions, 'masters'> {
   /** Master addresses, either parsed or as `HOST:PORT[,HOST:PORT...]`. */
   readonly masters: string | readonly Address[];
@@ -104,6 +116,7 @@ const MAX_KEYS = 1_000;
 const RATE_LIMIT_RETRY_MS = 1_000;
 const RETRY_BUDGET_MS = 10_000;
 
+/** One namespace of the masters' key-value store: `new Store({ ...client.connection, namespace })`. */
 export class Store implements StoreClient {
   readonly #options: StoreOptions;
   readonly #route: LeaderRoute;

@@ -23,7 +23,9 @@ const RECONNECT_BACK_OFF: BackOffOptions = { firstMs: 200, maxMs: 15_000 };
 
 /** The connection was lost, and the client will reconnect automatically. */
 export interface Disconnected {
+  /** Identifies this event. */
   readonly type: 'DISCONNECTED';
+  /** Why the connection was lost. */
   readonly error: MesoError;
   /** Milliseconds until the next attempt. */
   readonly retryInMs: number;

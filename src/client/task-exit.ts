@@ -45,6 +45,7 @@ const SIGNAL_OF_NAME: Readonly<Record<string, number>> = {
   'Bad system call': 31,
 };
 
+/** Reads the exit status or the signal from a status message. Returns undefined if it has neither. */
 export function findProcessEnd({ message }: Pick<mesos.TaskStatus, 'message'>): ProcessEnd | undefined {
   if (message === undefined) return undefined;
   const exited = /\bexited with status (\d{1,3})\b/.exec(message)?.[1];

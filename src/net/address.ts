@@ -5,9 +5,11 @@
 import { isRejection, type Rejection, reject } from '../base/rejection.js';
 import { splitList } from '../base/text/split-list.js';
 
+/** The address of a master or an agent. */
 export interface Address {
   /** A hostname or IP literal. IPv6 literals have no brackets. */
   readonly host: string;
+  /** A TCP port. */
   readonly port: number;
 }
 
@@ -24,6 +26,7 @@ export const DEFAULT_AGENT_PORT = 5051;
 
 const MAX_ADDRESSES = 64;
 
+/** Parses `HOST[:PORT]`. For invalid text, it returns a rejection with a `message`. */
 export function parseAddress(text: string, defaultPort: number = DEFAULT_MASTER_PORT): Address | Rejection<'invalid'> {
   const trimmed = text.trim();
   // Resolving a token as a hostname would leak it to DNS servers.
@@ -62,6 +65,7 @@ export function parseAddresses(
   return [...byText.values()];
 }
 
+/** Returns `HOST:PORT`, with brackets around an IPv6 literal. */
 export function formatAddress({ host, port }: Address): string {
   return hostAndPort(host, port);
 }

@@ -22,14 +22,18 @@ type QueryParameters<Query> = {
 export type RequestOf<Id extends OperationId> = PathParameters<Operations[Id]['path']> &
   (Operations[Id] extends { body: infer Body } ? z.input<Body> : QueryParameters<Parsed<Id, 'query'>>);
 
+/** The response of a route, as in `ResponseOf<'getRun'>`. */
 export type ResponseOf<Id extends OperationId> = Operations[Id]['response'] extends 'bytes'
   ? LogPart
   : Parsed<Id, 'response'>;
 
+/** A part of a task's output. */
 export interface LogPart {
+  /** Raw bytes, which may end within a line. */
   readonly data: Uint8Array;
   /** The offset of the first byte. It exceeds the requested one if log rotation has deleted output. */
   readonly offset: number;
+  /** The `offset` for the next request. */
   readonly nextOffset: number;
   /** Whether the task has ended and no output follows. */
   readonly isEnd: boolean;

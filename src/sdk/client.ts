@@ -33,10 +33,13 @@ import { Scheduler, type TaskReference } from './scheduler.js';
 export interface ConnectOptions {
   /** Master addresses as HOST:PORT. Cannot be combined with `context`. */
   readonly masters?: string | readonly string[] | undefined;
+  /** The name of a saved context. */
   readonly context?: string | undefined;
+  /** The file with the cluster's CA certificates. It is reread when it changes. */
   readonly caFile?: string | undefined;
   /** An access token. It overrides `tokenFile`. */
   readonly token?: string | undefined;
+  /** A file with an access token. It is reread when it changes. */
   readonly tokenFile?: string | undefined;
   /** How long a request is repeated during a failover. The default is 60 s. */
   readonly timeoutMs?: number | undefined;
@@ -44,8 +47,6 @@ export interface ConnectOptions {
 
 /** The connect timeout for each master. It exceeds that of the CLI, which is too short for a busy machine. */
 const CONNECT_MS = 4_000;
-
-type Document = AppDocument | PodDocument | JobDocument | ProjectDocument;
 
 /** Creates a client for the cluster and login that `mesoctl` would use. It connects on the first request. */
 export async function connect(options: ConnectOptions = {}): Promise<Client> {
@@ -88,6 +89,7 @@ function withToken(cluster: ResolvedCluster, token: string): ResolvedCluster {
 
 /** A client of one cluster. An idle client does not keep the process alive. */
 export class Client {
+  /** One method for each route of the API for apps and jobs. */
   readonly api: Api;
   /** The options with which a `Store`, an `OperatorClient` or a `SchedulerClient` reaches this cluster. */
   readonly connection: Pick<ResolvedCluster, 'access' | 'masters'>;
@@ -114,10 +116,13 @@ export class Client {
   }
 
   /** Applies the documents atomically. A project document cannot be combined with other documents. */
-  async apply(...documents: Document[]): Promise<Change<ApplyResponse>> {
+  async apply(
+    ...documents: (AppDocument | PodDocument | JobDocument | ProjectDocument)[]
+  ): Promise<Change<ApplyResponse>> {
     return new Change(this.api, await this.api.apply({ documents }));
   }
 
+  /** Sets the number of instances of an app. `'all'` runs one on each matching agent. */
   async scale(name: string, instances: number | 'all'): Promise<Change<ChangeResponse>> {
     return new Change(this.api, await this.api.performAction({ kind: 'app', action: 'scale', name, instances }));
   }
@@ -128,6 +133,7 @@ export class Client {
     return this.getRun((await this.api.submitRun({ ...overrides, ...subject })).name);
   }
 
+  /** Returns a handle, without contacting the cluster. */
   getRun(id: string): Run {
     return new Run(this.api, id);
   }
@@ -151,22 +157,27 @@ export class Client {
     }
   }
 
+  /** Returns all apps and pods. */
   apps(): Promise<native.AppSummary[]> {
     return readAllPages(this.api.listApps);
   }
 
+  /** Returns all jobs. */
   jobs(): Promise<native.JobSummary[]> {
     return readAllPages(this.api.listJobs);
   }
 
+  /** Returns all runs, or those of one job. */
   runs(job?: string): Promise<native.RunSummary[]> {
     return readAllPages((page) => this.api.listRuns({ ...page, job }));
   }
 
+  /** Returns all projects. */
   projects(): Promise<ProjectSummary[]> {
     return readAllPages(this.api.listProjects);
   }
 
+  /** Returns all volumes. */
   volumes(): Promise<native.VolumeResource[]> {
     return readAllPages(this.api.listVolumes);
   }

@@ -5,7 +5,10 @@ import type { Verdict } from '../services/records/verdict.js';
 
 /** Thrown when an awaited change or job run fails. `verdict` describes the failure. */
 export class VerdictError extends MesoError {
-  constructor(readonly verdict: Verdict) {
+  constructor(
+    /** The state, code and message of the failure. */
+    readonly verdict: Verdict,
+  ) {
     super('TASK_FAILED', verdict.message, { suggestions: verdict.try });
   }
 }

@@ -31,6 +31,7 @@ const STATES = [
 ] as const;
 
 type Call = Omit<wire.Call, 'executor_id' | 'framework_id'>;
+/** @inline */
 type UpdateFields = Pick<mesos.TaskStatus, 'healthy' | 'message'> & { readonly data?: string | Uint8Array | undefined };
 
 /** The contents of the agent's SUBSCRIBED event. */
@@ -49,8 +50,11 @@ export type ExecutorEvent =
 
 /** A task of this executor. Updates after a terminal one are ignored. */
 export class ExecutorTask {
+  /** The id with which the scheduler launched the task. */
   readonly id: string;
+  /** The scheduler's input for the task, which may be empty. */
   readonly data: Buffer;
+  /** Whether a terminal state has been reported. */
   isTerminal = false;
   /**
    * The time that the task has to stop after KILL, or undefined if the executor may choose. It comes from the
@@ -60,6 +64,7 @@ export class ExecutorTask {
   killGraceMs: number | undefined;
 
   constructor(
+    /** The task's definition. */
     readonly info: mesos.TaskInfo,
     private readonly send: (status: mesos.TaskStatus) => void,
   ) {
@@ -68,9 +73,13 @@ export class ExecutorTask {
     this.killGraceMs = graceMsOf(info.kill_policy);
   }
 
+  /** Reports that the task has started. */
   readonly running = (): void => this.update('TASK_RUNNING');
+  /** Reports success, with a result for the scheduler. */
   readonly finish = (data?: string | Uint8Array): void => this.update('TASK_FINISHED', { data });
+  /** Reports a failure, with the message of its cause. */
   readonly fail = (cause: unknown): void => this.update('TASK_FAILED', { message: getErrorMessage(cause) });
+  /** Reports that the task has stopped after KILL. */
   readonly killed = (): void => this.update('TASK_KILLED');
 
   /** Sends an update, now or when the agent returns. Throws BAD_INPUT if `data` has 6 MiB or more. */

@@ -8,13 +8,17 @@ import type { Verdict } from '../services/records/verdict.js';
 import type { Api } from './api.js';
 import { VerdictError } from './errors.js';
 
+/** Limits a wait for a change or a run. */
 export interface WaitOptions extends CallOptions {
   /** The time after which the wait rejects with TIMEOUT. The change or run continues. The default is no limit. */
   readonly timeoutMs?: number | undefined;
 }
 
+/** Selects a task's output. */
 export interface LogOptions extends CallOptions {
+  /** The default is `stdout`. */
   readonly stream?: 'stdout' | 'stderr' | undefined;
+  /** The first byte to read. The default is 0. */
   readonly offset?: number | undefined;
   /** Whether to wait for output until the task ends. The default is false. */
   readonly follow?: boolean | undefined;
@@ -49,6 +53,7 @@ export class Change<Response extends ApplyResponse | ChangeResponse> {
 
   constructor(
     api: Api,
+    /** The changed apps and jobs, with their versions. */
     readonly response: Response,
   ) {
     this.#api = api;
@@ -81,6 +86,7 @@ export class Run {
 
   constructor(
     api: Api,
+    /** The run's id, for `Client.getRun` and `mesoctl job show`. */
     readonly id: string,
   ) {
     this.#api = api;
@@ -126,6 +132,7 @@ export class Run {
     }
   }
 
+  /** Stops the run, without waiting for its tasks to terminate. */
   async stop(options?: CallOptions): Promise<void> {
     await this.#api.performAction({ kind: 'run', name: this.id, action: 'stop' }, options);
   }

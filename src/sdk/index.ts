@@ -2,6 +2,7 @@
 /// <reference types="node" preserve="true" />
 
 export * from '../client/index.js';
+export type { CallOptions } from '../client/operator-client.js';
 export type {
   AppDocument,
   JobDocument,
@@ -14,6 +15,6 @@ export { type Client, type ConnectOptions, connect } from './client.js';
 export { invalidFieldsOf, VerdictError } from './errors.js';
 export { Executor, type ExecutorEvent, type ExecutorSubscription, type ExecutorTask } from './executor.js';
 export type { Change, LogOptions, Run, WaitOptions } from './handles.js';
-export { type Needs, OfferResources, type Taken } from './offer-resources.js';
+export { type Labels, type Needs, OfferResources, type Taken } from './offer-resources.js';
 export { commandTask, executorInfo, executorTask, type Offer } from './offers.js';
-export type { DriverEvent, Scheduler } from './scheduler.js';
+export type { DriverEvent, Scheduler, TaskReference } from './scheduler.js';

@@ -6,8 +6,10 @@ import { isReservedResource, scalarToMilli } from '../client/remaining-offer.js'
 import { fromMilli, toMilli } from '../offers/resources/resource-value.js';
 import type * as mesos from '../wire/gen/mesos.js';
 
+/** The labels that identify a reservation. */
 export type Labels = Readonly<Record<string, string>>;
 
+/** The resources that a task needs. */
 export interface Needs extends ScalarRequest {
   /** Port numbers, with 0 for any port. */
   readonly ports?: readonly number[] | undefined;

@@ -5,6 +5,7 @@ import type * as mesos from '../wire/gen/mesos.js';
 import { hasLabels, type Labels, type Needs, OfferResources, type Taken, withReservations } from './offer-resources.js';
 import type { RunningExecutors } from './running-executors.js';
 
+/** @inline */
 type Task = Omit<mesos.TaskInfo, 'agent_id'>;
 
 /** Returns a task that runs a shell command. */
@@ -45,8 +46,12 @@ export interface OfferDriver {
   respond(offer: mesos.Offer, operations: readonly mesos.Offer_Operation[], filters?: mesos.Filters): void;
 }
 
-/** The methods for reservations and volumes queue an operation and add its product to the offer, or return false. */
+/**
+ * The resources of one agent. Requesting the next event sends the launches, or declines the offer unless it is held.
+ * The methods for reservations and volumes queue an operation and add its product to the offer, or return false.
+ */
 export class Offer extends OfferResources {
+  /** Identifies an offer among the events of a `Scheduler`. */
   readonly type = 'OFFER';
   readonly #driver: OfferDriver;
   readonly #tasks: mesos.TaskInfo[] = [];
@@ -55,6 +60,7 @@ export class Offer extends OfferResources {
   #isUsed = false;
 
   constructor(
+    /** The master's message, with the agent's id, host name, attributes and resources. */
     readonly info: mesos.Offer,
     driver: OfferDriver,
   ) {

@@ -24,11 +24,24 @@ interface SchedulerOptions extends SchedulerClientOptions {
 /** A task's id, alone or with its agent. A `TaskInfo` and a `TaskStatus` both qualify. */
 export type TaskReference = string | scheduler.Call_Reconcile_Task;
 
-/** An event of a `Scheduler`. Data from an executor is a `Buffer`, so `String(data)` decodes it as UTF-8. */
+/**
+ * An event of a `Scheduler`, by its `type`:
+ *
+ * - `SUBSCRIBED`: The first event of each connection. `subscribed.framework_id` is the id to store for a restart.
+ * - `OFFER`: The event is an {@link Offer}.
+ * - `UPDATE`: A task's `status`, which may arrive twice. `isTerminal` is true if the task has ended or is unknown.
+ * - `MESSAGE`: `message` has an executor's `data`, and the `agent_id` and `executor_id` for a reply.
+ * - `FAILURE`: An agent is lost or, with `failure.executor_id`, an executor has exited.
+ * - `RESCIND`, `RESCIND_INVERSE_OFFER`: An offer is no longer valid.
+ * - `INVERSE_OFFER`: A request to vacate an agent for maintenance. Answer it with {@link Scheduler.call}.
+ * - `UPDATE_OPERATION_STATUS`: The `status` of an operation that has an id.
+ * - `DISCONNECTED`: The subscription is lost, and all offers with it. The scheduler resubscribes by itself.
+ *
+ * Data from an executor is a `Buffer`, so `String(data)` decodes it as UTF-8.
+ */
 export type DriverEvent =
   | Offer
   | { readonly type: 'INVERSE_OFFER'; readonly inverseOffer: mesos.InverseOffer }
-  // `isTerminal` is true if the task has ended or is unknown to the cluster.
   | {
       readonly type: 'UPDATE';
       readonly status: mesos.TaskStatus & { data?: Buffer | undefined };
@@ -83,6 +96,7 @@ export class Scheduler {
     return this.#client.frameworkId?.value;
   }
 
+  /** Yields the events until the scheduler is closed. Throws as `poll` does. */
   async *[Symbol.asyncIterator](): AsyncGenerator<DriverEvent, void> {
     for (let event = await this.poll(); event !== undefined; event = await this.poll()) yield event;
   }
@@ -187,6 +201,7 @@ export class Scheduler {
     await this.#batches.return?.();
   }
 
+  /** Calls `close`, for `await using`. */
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
   }

@@ -47,9 +47,13 @@ export interface VerdictSubject {
   readonly task?: string | undefined;
 }
 
+/** The outcome of an app, a change, a job or a run. */
 export interface Verdict {
+  /** The outcome to act on. Later releases add no states. */
   readonly state: VerdictState;
+  /** The cause of the state. Later releases may add codes. */
   readonly code: VerdictCode;
+  /** The project, app, job or run that the verdict describes. */
   readonly subject: VerdictSubject;
   /** Full sentences that name the subject and the cause. */
   readonly message: string;

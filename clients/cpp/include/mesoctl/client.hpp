@@ -13,21 +13,28 @@ namespace mesos {
 struct FrameworkInfo;
 }
 
+/// The definition of an app.
 using App = api::AppDocument;
+/// The definition of a job.
 using Job = api::JobDocument;
+/// The definition of a pod.
 using Pod = api::PodDocument;
+/// The definition of a project.
 using Project = api::ProjectDocument;
 
 /// A change or run has failed.
 class VerdictError : public Error {
  public:
+  /// Takes the message and the suggestions from `verdict`.
   explicit VerdictError(const api::Verdict& verdict);
+  /// Returns the state, code and message of the failure.
   [[nodiscard]] api::Verdict verdict() const { return api::Verdict::from_json(details()["verdict"]); }
 };
 
 /// A change that the cluster has stored, and may still be carrying out.
 class Change {
  public:
+  /// Returns the changed apps and jobs with their versions, and any warnings.
   [[nodiscard]] const api::ApplyResponse& response() const { return response_; }
   /// Waits until each app or the project's release is ready or paused, and returns their verdicts.
   /// Throws VerdictError or TimeoutError.
@@ -41,11 +48,13 @@ class Change {
   api::ApplyResponse response_;
 };
 
+/// Receives the number of bytes that rotation has deleted from a task's unread output.
 using LogGapHandler = std::function<void(const std::string& task, std::int64_t bytes)>;
 
 /// A handle to one execution of a job. Destroying the handle does not stop the run.
 class Run {
  public:
+  /// Returns the id, for Client::get_run and `mesoctl job show`.
   [[nodiscard]] const std::string& id() const { return id_; }
   /// Returns the current state, with all tasks.
   [[nodiscard]] api::Run report() const;
@@ -54,6 +63,7 @@ class Run {
   /// Follows `stdout` or `stderr` until the run has ended, one task after another. Lines have no newline.
   /// Calls `on_gap` if rotation has deleted unread output. The default writes a warning to stderr.
   [[nodiscard]] Stream<std::string> logs(const std::string& stream = "stdout", LogGapHandler on_gap = {}) const;
+  /// Stops the run, without waiting for its tasks to terminate.
   void stop() const;
 
  private:
@@ -64,21 +74,24 @@ class Run {
   std::string id_;
 };
 
+/// The options of Client::log.
 struct LogOptions {
   std::string stream = "stdout";  ///< Or `stderr`.
-  std::int64_t offset = 0;
-  bool follow = false;  ///< Waits for more output until the task has ended.
+  std::int64_t offset = 0;        ///< The first byte to read.
+  bool follow = false;            ///< Waits for more output until the task has ended.
 };
 
+/// A part of a task's output.
 struct LogChunk {
-  std::string data{};
+  std::string data{};       ///< Raw bytes, which may end within a line.
   std::int64_t offset = 0;  ///< The position of `data` in the task's output.
   bool reset = false;       ///< True if rotation has deleted unread output before this chunk.
 };
 
+/// The options of Client::events.
 struct EventOptions {
-  std::optional<std::string> after{};  ///< A cursor. The default starts with the oldest retained event.
-  std::optional<std::string> project{};
+  std::optional<std::string> after{};    ///< A cursor. The default starts with the oldest retained event.
+  std::optional<std::string> project{};  ///< Selects the events of one project.
 };
 
 /// A new version, a deletion or a new verdict.
@@ -92,10 +105,13 @@ class EventStream {
  public:
   /// Returns `std::nullopt` if no event arrives in time.
   std::optional<Event> poll(std::chrono::milliseconds timeout);
+  /// Waits for the next event.
   std::optional<Event> next() { return poll(std::chrono::milliseconds::max()); }
   /// Returns the cursor from which a new stream misses no event. It may repeat some.
   [[nodiscard]] const std::optional<std::string>& cursor() const { return options_.after; }
+  /// Waits for the first event, and returns an input iterator.
   auto begin() { return StreamIterator<EventStream, Event>(*this); }
+  /// Returns the sentinel of the range.
   static std::default_sentinel_t end() { return {}; }
 
  private:
@@ -110,17 +126,18 @@ class EventStream {
 
 /// Empty fields come from the environment, or from `mesoctl context show`.
 struct ConnectOptions {
-  std::vector<std::string> masters{};  ///< Each is `HOST[:PORT]`.
-  std::string ca_file{};               ///< Turns on TLS. It is reread when it changes.
-  std::string token{};
-  std::string token_file{};  ///< It is reread when it changes.
-  std::string context{};
+  std::vector<std::string> masters{};                            ///< Each is `HOST[:PORT]`.
+  std::string ca_file{};                                         ///< Turns on TLS. It is reread when it changes.
+  std::string token{};                                           ///< An access token. It overrides `token_file`.
+  std::string token_file{};                                      ///< It is reread when it changes.
+  std::string context{};                                         ///< The name of a saved context.
   std::chrono::milliseconds timeout = std::chrono::seconds(60);  ///< The deadline of a request, with its retries.
 };
 
 /// A thread-safe client of one cluster. Copies share their connections, and the handles that it returns may outlive it.
 class Client {
  public:
+  /// Does the same as connect().
   explicit Client(const ConnectOptions& options);
 
   /// Returns the routes of the native API.
@@ -135,7 +152,9 @@ class Client {
   Change apply(const Documents&... documents) const {
     return apply_documents(Json::array({Json(documents)...}));
   }
+  /// Stores the documents of a request, with its options.
   Change apply(const api::ApplyRequest& request) const;
+  /// Sets the number of instances of an app.
   Change scale(const std::string& name, std::int64_t instances) const;
 
   /// Stores a job and starts it. A job without a name is temporary.
@@ -147,14 +166,20 @@ class Client {
   /// Returns a handle, without contacting the cluster.
   [[nodiscard]] Run get_run(std::string id) const;
 
+  /// Reads the output of a task of an app, run or framework.
   [[nodiscard]] Stream<LogChunk> log(const std::string& task, const LogOptions& options = {}) const;
+  /// Follows the events of apps, jobs and projects.
   [[nodiscard]] EventStream events(EventOptions options = {}) const;
 
-  /// Reads all pages, as the following methods do.
+  /// Returns all apps and pods.
   [[nodiscard]] std::vector<api::AppSummary> apps() const;
+  /// Returns all jobs.
   [[nodiscard]] std::vector<api::JobSummary> jobs() const;
+  /// Returns all runs, or those of one job.
   [[nodiscard]] std::vector<api::RunSummary> runs(std::optional<std::string> job = {}) const;
+  /// Returns all projects.
   [[nodiscard]] std::vector<api::ProjectSummary> projects() const;
+  /// Returns all volumes.
   [[nodiscard]] std::vector<api::Volume> volumes() const;
 
   /// Returns a namespace of the masters' key-value store, without contacting the cluster.

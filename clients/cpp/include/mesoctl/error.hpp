@@ -9,8 +9,8 @@ namespace mesoctl {
 
 /// A field that the cluster rejected.
 struct InvalidField {
-  Json path;  ///< Keys and indexes, such as `["documents", 0, "memory"]`.
-  std::string message;
+  Json path;            ///< Keys and indexes, such as `["documents", 0, "memory"]`.
+  std::string message;  ///< Why the value is invalid.
 };
 
 /// The base of the library's exceptions. Decide by the type or by `code()`, never by `what()`.
@@ -21,9 +21,11 @@ class Error : public std::runtime_error {
 
   /// Returns a code such as `NOT_FOUND`.
   [[nodiscard]] const std::string& code() const { return (*error_)["code"].string(); }
+  /// Returns further data, depending on code().
   [[nodiscard]] const Json& details() const { return (*error_)["details"]; }
   /// Returns possible remedies, usually commands.
   [[nodiscard]] std::vector<std::string> suggestions() const;
+  /// Returns the invalid values of the request.
   [[nodiscard]] std::vector<InvalidField> fields() const;
 
  private:

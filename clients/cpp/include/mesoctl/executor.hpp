@@ -13,11 +13,12 @@ class ExecutorDriver;
 struct TaskRecord;
 }  // namespace detail
 
+/// A status update, for ExecutorTask::update.
 struct TaskUpdate {
-  std::string state{};  ///< TASK_STARTING, TASK_RUNNING, TASK_KILLING, TASK_FINISHED, TASK_FAILED or TASK_KILLED.
-  std::string data{};
-  std::string message{};
-  std::optional<bool> healthy{};
+  std::string state{};    ///< TASK_STARTING, TASK_RUNNING, TASK_KILLING, TASK_FINISHED, TASK_FAILED or TASK_KILLED.
+  std::string data{};     ///< Bytes for the scheduler, such as progress or a result.
+  std::string message{};  ///< A description for people.
+  std::optional<bool> healthy{};  ///< The result of the executor's own health check.
 };
 
 /// A task of this executor. Copies refer to the same task, compare equal, and may outlive the executor.
@@ -37,15 +38,21 @@ class ExecutorTask {
   /// executor's grace period.
   [[nodiscard]] std::optional<std::chrono::nanoseconds> kill_grace_period() const;
 
+  /// Reports that the task has started.
   void running() const { update({.state = mesos::TaskState::kTaskRunning}); }
+  /// Reports success, with a result for the scheduler.
   void finish(const std::string& data = "") const { update({.state = mesos::TaskState::kTaskFinished, .data = data}); }
+  /// Reports a failure, with its cause.
   void fail(const std::string& message) const { update({.state = mesos::TaskState::kTaskFailed, .message = message}); }
+  /// Reports that the task has stopped after a Kill.
   void killed() const { update({.state = mesos::TaskState::kTaskKilled}); }
   /// Sends an update, now or when the agent returns. Throws ConflictError if the executor is closed.
   /// Throws InvalidError if `data` has about 6 MiB or more, and the task's state is then unchanged.
   void update(const TaskUpdate& update) const;
 
+  /// Returns true if both refer to the same launch.
   bool operator==(const ExecutorTask& other) const { return record_ == other.record_; }
+  /// Orders tasks arbitrarily, for use as keys.
   bool operator<(const ExecutorTask& other) const { return std::less<>()(record_.get(), other.record_.get()); }
 
  private:
@@ -59,17 +66,17 @@ class ExecutorTask {
 
 /// A task to start. Run it on another thread, so that the loop can receive its Kill.
 struct Launch {
-  ExecutorTask task;
+  ExecutorTask task;  ///< The new task, with its input in ExecutorTask::data.
 };
 
 /// A task to stop within its ExecutorTask::kill_grace_period, and then to report as killed. It can arrive twice.
 struct Kill {
-  ExecutorTask task;
+  ExecutorTask task;  ///< Equal to the task of the Launch.
 };
 
 /// Data from the scheduler.
 struct SchedulerMessage {
-  std::string data{};
+  std::string data{};  ///< The bytes that the scheduler passed to Scheduler::message.
 };
 
 /// The contents of the agent's SUBSCRIBED event.
@@ -100,7 +107,9 @@ class Executor {
   std::optional<ExecutorEvent> next() { return poll(std::chrono::milliseconds::max()); }
   /// Like next(), but also returns `std::nullopt` after `timeout`.
   std::optional<ExecutorEvent> poll(std::chrono::milliseconds timeout);
+  /// Waits for the first event, and returns an input iterator.
   auto begin() { return StreamIterator<Executor, ExecutorEvent>(*this); }
+  /// Returns the sentinel of the range.
   static std::default_sentinel_t end() { return {}; }
   /// Returns true if the executor is closed, or has delivered the last event of a shutdown.
   [[nodiscard]] bool has_ended() const;

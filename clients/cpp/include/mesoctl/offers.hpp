@@ -6,16 +6,18 @@
 
 namespace mesoctl {
 
+/// Requests the lowest free port in Needs::ports.
 inline constexpr int kAnyPort = 0;
 
+/// The labels that identify a reservation.
 using ReservationLabels = std::map<std::string, std::string>;
 
 /// The resources that a task needs.
 struct Needs {
-  double cpus = 0;
-  double mem = 0;   ///< In MB.
-  double disk = 0;  ///< In MB.
-  double gpus = 0;
+  double cpus = 0;                         ///< May be fractional.
+  double mem = 0;                          ///< In MB.
+  double disk = 0;                         ///< In MB.
+  double gpus = 0;                         ///< A whole number.
   std::vector<int> ports{};                ///< Port numbers, or kAnyPort for the lowest free one.
   std::map<std::string, double> custom{};  ///< The amounts of other scalar resources, by name.
   Box<ReservationLabels> reservation{};    ///< Takes only resources whose reservation has exactly these labels.
@@ -24,8 +26,8 @@ struct Needs {
 
 /// Resources that were taken from an offer, with their reservations and role.
 struct Taken {
-  std::vector<mesos::Resource> resources{};
-  std::vector<int> ports{};  ///< In the order of Needs::ports.
+  std::vector<mesos::Resource> resources{};  ///< The value for the task's `resources`.
+  std::vector<int> ports{};                  ///< In the order of Needs::ports.
 };
 
 /// A task's resources, together with the custom executor that runs it.
@@ -36,13 +38,16 @@ struct ExecutorShare : Taken {
 /// The unused part of an offer. It ignores shared and revocable resources, and takes a volume only by its id.
 class RemainingResources {
  public:
+  /// Starts with the resources of an offer.
   explicit RemainingResources(const std::vector<mesos::Resource>& offered);
 
   /// Takes all that is needed or nothing, reserved resources first. Amounts are rounded to thousandths.
   [[nodiscard]] std::optional<Taken> take(const Needs& needs);
 
  protected:
+  /// Like take(), among the resources that `filter` accepts.
   std::optional<Taken> take_if(const Needs& needs, const std::function<bool(const mesos::Resource&)>& filter);
+  /// Adds a resource, such as the product of an operation.
   void add(const mesos::Resource& resource);
 
   std::vector<mesos::Resource> resources_;  ///< Reserved ones first.

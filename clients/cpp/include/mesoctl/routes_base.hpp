@@ -9,9 +9,9 @@ namespace mesoctl {
 
 /// An HTTP response.
 struct Response {
-  int status = 0;
+  int status = 0;                                ///< The HTTP status code.
   std::map<std::string, std::string> headers{};  ///< By lowercase name.
-  std::string body{};
+  std::string body{};                            ///< The raw bytes.
 };
 
 namespace detail {

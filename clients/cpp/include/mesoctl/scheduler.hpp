@@ -56,13 +56,13 @@ struct Update : mesos::TaskStatus {
 
 /// An offer or inverse offer is no longer valid.
 struct Rescind {
-  mesos::OfferID offer_id{};
-  bool is_inverse = false;
+  mesos::OfferID offer_id{};  ///< The id of the offer or inverse offer.
+  bool is_inverse = false;    ///< True if `offer_id` names an inverse offer.
 };
 
 /// The subscription was lost, and with it all offers. The scheduler resubscribes automatically.
 struct Disconnected {
-  std::string reason{};
+  std::string reason{};  ///< A description for logs.
 };
 
 /// The first event of each subscription.
@@ -71,11 +71,12 @@ using Subscribed = mesos::EventSubscribed;
 using InverseOffer = mesos::InverseOffer;
 /// The status of an operation that has an id. Requesting the next event acknowledges it.
 using OperationUpdate = mesos::OperationStatus;
-/// Data from an executor.
+/// Data from an executor, or for one: `agent_id.value`, `executor_id.value` and the bytes in `data.value`.
 using Message = mesos::EventMessage;
 /// An agent was lost, or an executor has exited.
 using Failure = mesos::EventFailure;
 
+/// An event of a Scheduler.
 using SchedulerEvent =
     std::variant<Subscribed, Offer, Update, Rescind, InverseOffer, OperationUpdate, Message, Failure, Disconnected>;
 
@@ -83,9 +84,12 @@ using SchedulerEvent =
 /// One thread reads the events. Any thread may make calls, which wait for a leader until the client's timeout.
 class Scheduler {
  public:
+  /// Incrementing it requests the next event.
   using iterator = StreamIterator<Scheduler, SchedulerEvent>;
 
+  /// Takes over the subscription.
   Scheduler(Scheduler&&) noexcept = default;
+  /// Closes this scheduler, and takes over the subscription of `other`.
   Scheduler& operator=(Scheduler&& other) noexcept;
   /// Closes the scheduler. During stack unwinding, it acknowledges and launches nothing.
   ~Scheduler();
@@ -95,10 +99,14 @@ class Scheduler {
   std::optional<SchedulerEvent> next();
   /// Like next(), but also returns `std::nullopt` after `timeout`.
   std::optional<SchedulerEvent> poll(std::chrono::milliseconds timeout);
+  /// Waits for the first event, and returns an input iterator.
   iterator begin();
+  /// Returns the sentinel of the range.
   static std::default_sentinel_t end() { return {}; }
 
+  /// Returns the id to store for a restart.
   [[nodiscard]] std::string framework_id() const;
+  /// Returns true after close() or teardown().
   [[nodiscard]] bool is_closed() const;
 
   /// Kills a task. Its terminal state arrives as an Update. The scheduler repeats the kill after a failover, and when

@@ -8,18 +8,21 @@ namespace detail {
 class LeaseRenewer;
 }
 
+/// A stored value.
 struct StoreEntry {
-  std::string key{};
-  std::string value{};
+  std::string key{};          ///< The key within the namespace.
+  std::string value{};        ///< Arbitrary bytes.
   std::int64_t revision = 0;  ///< Identifies the write that set the value.
 };
 
+/// One change of a Store::write.
 struct StoreWrite {
-  std::string key{};
+  std::string key{};                          ///< The key to set or delete.
   std::optional<std::string> value{};         ///< Without a value, the key is deleted.
   std::optional<std::int64_t> if_revision{};  ///< The revision that the key must have, or 0 if it must not exist.
 };
 
+/// The options of Store::lease.
 struct StoreLeaseOptions {
   std::string holder{};  ///< By default it is unique. A restarted process with the same holder does not wait.
   std::string value{};   ///< Other clients can read it.
@@ -33,6 +36,7 @@ class StoreLease {
   [[nodiscard]] const std::string& id() const;
   /// Turns false permanently before the lease can expire.
   [[nodiscard]] bool is_held() const;
+  /// Lets another process take the lease at once.
   void release() const;
 
  private:
@@ -45,6 +49,7 @@ class StoreLease {
 /// One namespace of the masters' key-value store. Thread-safe.
 class Store {
  public:
+  /// Returns `std::nullopt` if the key does not exist.
   [[nodiscard]] std::optional<StoreEntry> get(const std::string& key) const;
   /// Returns the entries whose keys start with `prefix`, in order.
   [[nodiscard]] std::vector<StoreEntry> entries(const std::string& prefix = "") const;

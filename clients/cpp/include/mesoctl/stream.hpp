@@ -12,6 +12,8 @@ namespace mesoctl {
 template <class Source, class T>
 class StreamIterator {
  public:
+  /// @{
+  /// Implements `std::input_iterator`.
   using value_type = T;
   using difference_type = std::ptrdiff_t;
 
@@ -32,6 +34,7 @@ class StreamIterator {
   }
   void operator++(int) { ++*this; }
   bool operator==(std::default_sentinel_t /*end*/) const { return !current_; }
+  /// @}
 
  private:
   Source* source_;
@@ -43,11 +46,14 @@ class StreamIterator {
 template <class T>
 class Stream {
  public:
+  /// Takes a function that behaves as next() does.
   explicit Stream(std::function<std::optional<T>()> next) : next_(std::move(next)) {}
 
   /// Waits for the next element. Returns `std::nullopt` at the end. After an Error, calling it again resumes.
   std::optional<T> next() { return next_(); }
+  /// Waits for the first element, and returns an input iterator.
   StreamIterator<Stream, T> begin() { return StreamIterator<Stream, T>(*this); }
+  /// Returns the sentinel of the range.
   static std::default_sentinel_t end() { return {}; }
 
  private:

@@ -28,7 +28,9 @@ template <class T>
 class Box {
  public:
   Box() = default;
+  /// Creates an empty Box.
   Box(std::nullopt_t /*unused*/) {}
+  /// Holds `value`.
   template <class U = T, class = std::enable_if_t<!std::is_same_v<std::remove_cvref_t<U>, Box>>,
             class = std::enable_if_t<std::is_convertible_v<U, T>>>
   Box(U&& value) : value_(std::in_place_type<T>, std::forward<U>(value)) {}
@@ -39,6 +41,8 @@ class Box {
   template <class U = T, class Map = typename detail::InstanceOf<std::map, U>::type>
   Box(std::initializer_list<std::pair<const std::string, typename Map::mapped_type>> entries) : Box(Map(entries)) {}
 
+  /// @{
+  /// Behaves as in `std::optional`.
   [[nodiscard]] bool has_value() const noexcept { return value_.has_value(); }
   explicit operator bool() const noexcept { return has_value(); }
   T& operator*() { return std::any_cast<T&>(value_); }
@@ -48,6 +52,7 @@ class Box {
   [[nodiscard]] T value_or(const T& fallback) const { return has_value() ? **this : fallback; }
   T& emplace() { return value_.emplace<T>(); }
   void reset() noexcept { value_.reset(); }
+  /// @}
 
  private:
   std::any value_;
@@ -55,8 +60,10 @@ class Box {
 
 /// Binary data, which JSON carries as base64.
 struct Bytes {
-  std::string value{};
+  std::string value{};  ///< The raw bytes.
+  /// Encodes the bytes as base64.
   [[nodiscard]] Json to_json() const;
+  /// Decodes a base64 string.
   static Bytes from_json(const Json& json);
 };
 

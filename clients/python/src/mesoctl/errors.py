@@ -10,6 +10,7 @@ class MesoctlError(Exception):
     """The base of all errors. Decide by the class or by `code`, never by `message`."""
 
     code = "PROTOCOL"
+    """A stable name of the cause, such as `NOT_FOUND`. Each class has a default."""
 
     def __init__(
         self,
@@ -21,9 +22,12 @@ class MesoctlError(Exception):
     ) -> None:
         super().__init__(message)
         self.message = message
+        """A description for people, whose wording can change."""
         self.code = code or self.code
         self.details = dict(details or {})
+        """Further data, depending on `code`."""
         self.suggestions = list(suggestions)
+        """Possible remedies, usually commands."""
         for suggestion in suggestions:
             self.add_note(f"Try: {suggestion}")
 
@@ -83,6 +87,7 @@ class VerdictError(MesoctlError):
     def __init__(self, verdict: Verdict) -> None:
         super().__init__(verdict["message"], suggestions=verdict["try"])
         self.verdict = verdict
+        """The state, code and message of the failure."""
 
     def __reduce__(self) -> tuple[Any, ...]:
         return type(self), (self.verdict,)

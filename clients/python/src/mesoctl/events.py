@@ -22,6 +22,7 @@ class Subscribed:
     """The framework has subscribed. A later process takes it over with `framework_id`."""
 
     framework_id: str
+    """The id to store for a restart."""
 
 
 @dataclass(frozen=True)
@@ -29,6 +30,7 @@ class Disconnected:
     """The subscription is lost, and all offers with it. The scheduler resubscribes by itself."""
 
     reason: str
+    """A description for logs."""
 
 
 class Offer(RemainingResources):
@@ -48,9 +50,13 @@ class Offer(RemainingResources):
     ) -> None:
         super().__init__(info.get("resources", []))
         self.info = info
+        """The master's message, with the agent's attributes and resources."""
         self.id = info["id"]["value"]
+        """The offer's id, which a `Rescind` names."""
         self.agent_id = info["agent_id"]["value"]
+        """The id of the agent that has the resources."""
         self.hostname = info["hostname"]
+        """The agent's host name."""
         self._send, self._launching, self._executors, self._owner = send, launching, executors, owner
         self._executor_resources: dict[str, list[mesos.Resource] | None] = {}
         self._operations: list[mesos.OfferOperation] = []
@@ -198,8 +204,11 @@ class Update:
     """A task's status, which may arrive twice. Requesting the next event acknowledges it."""
 
     task_id: str
+    """The id with which the task was launched."""
     state: mesos.TaskState
+    """The new state, such as `"TASK_RUNNING"`."""
     status: mesos.TaskStatus
+    """The whole status, with `message`, `reason`, and `agent_id` as `{"value": ...}`."""
 
     @property
     def data(self) -> bytes:
@@ -217,7 +226,9 @@ class Rescind:
     """An offer or an inverse offer is no longer valid."""
 
     offer_id: str
+    """The `Offer.id`, or the id of the inverse offer."""
     is_inverse: bool = False
+    """Whether `offer_id` names an inverse offer."""
 
 
 @dataclass(frozen=True)
@@ -225,6 +236,7 @@ class InverseOffer:
     """A request to vacate an agent for maintenance. Answer it with `Scheduler.call`."""
 
     info: mesos.InverseOffer
+    """The master's message, with the agent and the time of its unavailability."""
 
 
 @dataclass(frozen=True)
@@ -232,6 +244,7 @@ class OperationUpdate:
     """The status of an operation that has an id. Requesting the next event acknowledges it."""
 
     status: mesos.OperationStatus
+    """The operation's id, state and resulting resources."""
 
 
 @dataclass(frozen=True)
@@ -239,8 +252,11 @@ class Message:
     """Data from an executor."""
 
     agent_id: str
+    """The sender's agent. Pass it to `Scheduler.message` to reply."""
     executor_id: str
+    """The sender's id."""
     data: bytes
+    """The bytes that the executor passed to `Executor.message`."""
 
 
 @dataclass(frozen=True)
@@ -248,11 +264,15 @@ class Failure:
     """An agent is lost or, with `executor_id`, an executor has exited with a wait `status`."""
 
     agent_id: str | None
+    """The lost agent, or that of the executor."""
     executor_id: str | None
+    """The executor that has exited, or None if the agent is lost."""
     status: int | None
+    """The executor's status as `waitpid` reports it, if it is known."""
 
 
 # A `type` statement would not work with isinstance.
 SchedulerEvent = (
     Subscribed | Disconnected | Offer | Update | Rescind | InverseOffer | OperationUpdate | Message | Failure
 )
+"""An event of a `Scheduler`."""

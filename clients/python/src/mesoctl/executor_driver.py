@@ -38,9 +38,13 @@ class Task:
 
     def __init__(self, info: mesos.TaskInfo, driver: Executor) -> None:
         self.info = info
+        """The task's definition."""
         self.id = info["task_id"]["value"]
+        """The id with which the scheduler launched the task."""
         self.data = base64.b64decode(info.get("data", ""))
+        """The scheduler's input for the task, which may be empty."""
         self.is_terminal = False
+        """Whether a terminal state has been reported."""
         self.kill_grace_seconds = _grace_seconds_of(info)
         """The time that the task has to stop after `Kill`, or None if the executor may choose.
 
@@ -91,6 +95,7 @@ class Launch:
     """A task to start. Run it on another thread, so that the loop can receive its `Kill`."""
 
     task: Task
+    """The new task, with its input in `Task.data`."""
 
 
 @dataclass(frozen=True)
@@ -98,6 +103,7 @@ class Kill:
     """A task to stop within its `kill_grace_seconds`, and then to report as `killed`. It may arrive twice."""
 
     task: Task
+    """The same object as in the task's `Launch`."""
 
 
 @dataclass(frozen=True)
@@ -105,6 +111,7 @@ class SchedulerMessage:
     """Data from the scheduler."""
 
     data: bytes
+    """The bytes that the scheduler passed to `Scheduler.message`."""
 
 
 @dataclass(frozen=True)
@@ -128,6 +135,7 @@ class ExecutorSubscription:
 
 # A `type` statement would not work with isinstance.
 ExecutorEvent = Launch | Kill | SchedulerMessage
+"""An event of an `Executor`."""
 
 
 def executor() -> Executor:

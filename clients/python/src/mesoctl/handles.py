@@ -36,6 +36,7 @@ class Change:
         self.changes = changes
         """The changed apps and jobs, with their versions."""
         self.warnings = warnings
+        """The cluster's warnings about the change."""
         self.project = project
         """The release, if a project was applied."""
 
@@ -65,6 +66,7 @@ class Run:
         self._connection = connection
         self._api = Api(connection.request)
         self.id = run_id
+        """The run's id, for `Client.get_run` and `mesoctl job show`."""
 
     def __repr__(self) -> str:
         return f"<mesoctl.Run {self.id}>"

@@ -13,23 +13,32 @@ Labels = Mapping[str, str]
 
 
 class Needs(TypedDict, total=False):
-    """`mem` and `disk` are in MB, and `custom` has other scalars by name. Port 0 is the lowest free one."""
+    """The keyword arguments with which `Offer.take` and `Offer.reserve` request resources."""
 
     cpus: float
+    """The number of CPUs, which may be fractional."""
     mem: float
+    """Memory, in MB."""
     disk: float
+    """Disk space, in MB."""
     gpus: float
+    """The number of GPUs."""
     ports: Sequence[int]
+    """Port numbers, with 0 for the lowest free one."""
     custom: Mapping[str, float]
+    """The amounts of other scalar resources, by name."""
 
 
 @dataclass(frozen=True)
 class Allocation:
-    """The resources for one task, its port numbers in the order of the request, and its executor."""
+    """The resources for one task, which were taken from an offer."""
 
     resources: list[mesos.Resource]
+    """The value for the task's `resources`."""
     ports: list[int]
+    """The port numbers, in the order of the request."""
     executor: mesos.ExecutorInfo | None = None
+    """The executor that was passed to `Offer.take`, with its resources on this agent."""
 
 
 class RemainingResources:

@@ -28,6 +28,7 @@ class Store:
     def __init__(self, connection: Connection, namespace: str) -> None:
         self._connection = connection
         self.namespace = namespace
+        """The name that was passed to `Client.store`."""
 
     def get(self, key: str) -> Entry | None:
         """Return the entry, or None if the key does not exist."""
@@ -95,6 +96,7 @@ class StoreLease:
 
     def __init__(self, store: Store, name: str, token: int, ttl: float, sent_at: tuple[float, float]) -> None:
         self.id = f"{store.namespace}/{name}/{token}"
+        """The fencing token, as `NAMESPACE/NAME/TOKEN`."""
         self._store, self._key, self._ttl, self._sent_at = store, {"name": name, "token": token}, ttl, sent_at
         self._lost = threading.Event()
         threading.Thread(target=self._renew, name="mesoctl-lease", daemon=True).start()

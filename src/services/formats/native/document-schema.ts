@@ -488,13 +488,17 @@ function describeContainersError({ code, input }: z.core.$ZodRawIssue): string |
     : undefined;
 }
 
+/** The definition of an app, whose keys `mesoctl help reference/definition-files` explains. */
 export type AppDocument = z.output<typeof documentSchemas.app>;
+/** The definition of a pod, whose containers run together. */
 export type PodDocument = z.output<typeof documentSchemas.pod>;
+/** The definition of a job. */
 export type JobDocument = z.output<typeof documentSchemas.job>;
 export type NativeDocument = AppDocument | PodDocument | JobDocument;
 
 export type ServiceDocument = z.output<(typeof serviceSchemas)[keyof typeof serviceSchemas]>;
 export type ProjectVolumeKeys = z.output<typeof projectVolume>;
+/** The definition of a project, whose services are deployed together. */
 export type ProjectDocument = Omit<z.output<typeof projectSchema>, 'services'> & {
   services: Record<string, ServiceDocument>;
 };

@@ -9,7 +9,9 @@ import mesoctl.generated.Api.ReadLogQuery;
 public final class LogStream extends InputStream {
     /** The output to read. */
     public enum Source {
+        /** Standard output. */
         STDOUT,
+        /** Standard error. */
         STDERR
     }
 
