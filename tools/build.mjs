@@ -1,6 +1,6 @@
-// Builds a checkout: the bundle in dist/, the web UI, the manual, the SDK types, the supervisor and the oclif manifest.
-// Runs at `npm install` (prepare) and before tests, and does nothing if the inputs are unchanged. It must never need the
-// network.
+// Builds a checkout: the bundle in dist/, the web UI, the manual, the SDK types, the supervisor, the oclif manifest and
+// the package in clients/typescript. Runs at `npm install` (prepare) and before tests, and does nothing if the inputs are
+// unchanged. It must never need the network.
 import { spawn, spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { once } from 'node:events';
@@ -8,6 +8,7 @@ import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, wri
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { bundle } from './bundle.mjs';
+import { buildClientPackage, CLIENT_DIST } from './client-package.mjs';
 import { buildManual } from './manual/build.mjs';
 import { buildWeb } from './web.mjs';
 
@@ -42,6 +43,7 @@ function fingerprint(commit) {
   const own = [
     'tools/build.mjs',
     'tools/bundle.mjs',
+    'tools/client-package.mjs',
     'tools/common-js.mjs',
     'tools/ink/patches.mjs',
     'tools/ink/row-output.mjs',
@@ -63,10 +65,10 @@ function clear() {
   for (const name of readdirSync(dist)) if (name !== SUPERVISOR) rmSync(join(dist, name), { recursive: true });
 }
 
-/** Returns the node_modules packages that these files belong to. A release lists them and ships their licences. */
-function packagesOf(files) {
+/** Records the node_modules packages that these files belong to. A release lists them and ships their licences. */
+function recordPackages(directory, files) {
   const folders = files.flatMap((file) => /node_modules\/(?:.*\/node_modules\/)?(?:@[^/]+\/)?[^/]+/.exec(file) ?? []);
-  return [...new Set(folders)].sort();
+  writeFileSync(join(directory, '.bundled.json'), JSON.stringify([...new Set(folders)].sort()));
 }
 
 async function buildProgram() {
@@ -77,10 +79,15 @@ async function buildProgram() {
   return files;
 }
 
+async function buildSdk() {
+  await run('types of the SDK', [join(root, 'node_modules/typescript/bin/tsc'), '-p', 'src/sdk']);
+  recordPackages(CLIENT_DIST, await buildClientPackage());
+}
+
 const commit = currentCommit();
 const stamp = join(dist, '.built-from');
 const wanted = fingerprint(commit);
-if (existsSync(stamp) && readFileSync(stamp, 'utf8') === wanted && existsSync(manifest)) process.exit(0);
+if ([stamp, manifest, CLIENT_DIST].every(existsSync) && readFileSync(stamp, 'utf8') === wanted) process.exit(0);
 
 clear();
 writeFileSync(join(dist, 'commit'), commit);
@@ -89,15 +96,12 @@ const parts = await Promise.allSettled([
   buildProgram(),
   buildWeb(),
   buildManual(),
-  run('types of the SDK', [join(root, 'node_modules/typescript/bin/tsc'), '-p', 'src/sdk']),
+  buildSdk(),
   supervisor && run('the supervisor', ['src/runtime/supervisor/build.mjs']),
 ]);
 const failures = parts.filter(({ status }) => status === 'rejected');
 for (const { reason } of failures) console.error(`build: failed: ${reason.message}`);
 if (failures.length > 0) process.exit(1);
 const [program, web, manual] = parts;
-writeFileSync(
-  join(dist, '.bundled.json'),
-  JSON.stringify(packagesOf([...program.value, ...web.value, ...manual.value])),
-);
+recordPackages(dist, [...program.value, ...web.value, ...manual.value]);
 writeFileSync(stamp, wanted);

@@ -36,7 +36,7 @@ test('the first example runs against mesoctl dev', async () => {
 
 test('the declarations and the examples type-check, and mistakes do not', () => {
   const mistakes = MISTAKES.map((line) => `// @ts-expect-error\n${line};`).join('\n');
-  const client = "declare const client: import('mesoctl/client').Client;\n";
+  const client = "declare const client: import('mesoctl-client').Client;\n";
   const files = [...examples, mistakes].map((code, i) => write(`example-${i}.ts`, i === 0 ? code : client + code));
   const program = ts.createProgram(files, {
     strict: true,

@@ -23,7 +23,8 @@ export function declareNpmTests(
 
   async function install(into: string, program: string, env: Readonly<Record<string, string>>): Promise<void> {
     const npm = realpathSync((await execa('sh', ['-c', 'command -v npm'])).stdout);
-    const args = [npm, 'install', '--global', '--prefix', into, '--no-audit', '--no-fund', release().file('.tgz')];
+    const tarball = release().file(`mesoctl-${release().version}.tgz`);
+    const args = [npm, 'install', '--global', '--prefix', into, '--no-audit', '--no-fund', tarball];
     // The test runner removes NODE_EXTRA_CA_CERTS, so npm uses the system's CA store to verify a registry mirror.
     const store = { NODE_EXTRA_CA_CERTS: '/etc/ssl/certs/ca-certificates.crt' };
     await execa(program, args, { env: { ...cleanEnvironment(env), ...store }, extendEnv: false, cwd: scratch });

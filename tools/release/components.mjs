@@ -26,6 +26,11 @@ function describePackage(directory) {
   return { name, version, licence: license, purl: `pkg:npm/${name.replace('@', '%40')}@${version}`, text };
 }
 
+/** Describes the packages that the build has bundled into `directory`. */
+export function describeBundled(directory) {
+  return readJson(join(directory, '.bundled.json')).map((folder) => describePackage(join(root, folder)));
+}
+
 function describeSqlite(sqlite) {
   const [, version] = /#define SQLITE_VERSION +"(.+)"/.exec(
     readFileSync(join(sqlite, 'deps/sqlite3/sqlite3.h'), 'utf8'),
@@ -53,9 +58,9 @@ async function describeLibc(architecture) {
 
 /** Returns the sorted, unique components as `{ name, version, licence, purl, text, sha256? }`. */
 export async function listComponents({ architectures }, { sqlite, nodes }) {
-  const bundled = readJson(join(root, 'dist/.bundled.json')).map((folder) => join(root, folder));
   const all = [
-    ...[...bundled, sqlite].map(describePackage),
+    ...describeBundled(join(root, 'dist')),
+    describePackage(sqlite),
     describeSqlite(sqlite),
     ...architectures.flatMap((name) => (nodes[name] === undefined ? [] : describeNode(name, nodes[name]))),
     ...(await Promise.all(architectures.map(describeLibc))),
@@ -64,14 +69,9 @@ export async function listComponents({ architectures }, { sqlite, nodes }) {
   return [...byPurl.keys()].sort().map((purl) => byPurl.get(purl));
 }
 
-export function writeLicences(path, components) {
+export function writeLicences(path, heading, components) {
   const sections = components.map(
     ({ name, version, licence, text }) => `== ${name} ${version} (${licence})\n\n${text}\n`,
   );
-  write(
-    path,
-    ['Third-party software included in mesoctl. The npm package does not include Node.\n', ...new Set(sections)].join(
-      '\n',
-    ),
-  );
+  write(path, [`${heading}\n`, ...new Set(sections)].join('\n'));
 }

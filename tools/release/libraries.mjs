@@ -1,6 +1,8 @@
-// Builds the wheels and jars of the libraries and the integrations. The C++ library is built by its users.
+// Builds the wheels, jars and npm package of the libraries and the integrations. The C++ library is built by its users.
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { makeClientPackage } from './client-package.mjs';
+import { runMaven } from './maven.mjs';
 import { copy, normalizeTree, root, run, write } from './shell.mjs';
 
 const BUILD_OUTPUT = /\/(target|__pycache__)$/;
@@ -9,6 +11,7 @@ const PYTHON_PROJECTS = ['clients/python', 'integrations/dask', 'integrations/op
 const JAVA_PROJECTS = ['clients/java', 'integrations/spark'];
 
 export async function makeLibraries(job) {
+  await makeClientPackage(job);
   await makeWheels(job);
   for (const project of JAVA_PROJECTS) await makeJars(job, project);
 }
@@ -28,11 +31,7 @@ async function makeWheels(job) {
 
 async function makeJars(job, project) {
   const tree = copySources(job, project, 'pom.xml', (text) => text.replace(/(?<=<version>)[^<]+/, job.version));
-  // The build is too short to gain from the optimizing compiler.
-  const env = { MAVEN_OPTS: `-XX:TieredStopAtLevel=1 ${process.env.MAVEN_OPTS ?? ''}` };
-  // The prefix filter would contact each repository that the POM of a dependency names, in addition to Maven Central.
-  const flags = '--batch-mode --quiet -Daether.remoteRepositoryFilter.prefixes=false';
-  await run('sh', ['-c', `mvn ${flags} -Dmaven.test.skip package >&2`], { cwd: tree, env });
+  await runMaven(tree, ['-Dmaven.test.skip', 'package']);
   const target = join(tree, 'target');
   for (const name of readdirSync(target)) if (name.endsWith('.jar')) copy(join(target, name), join(job.out, name));
 }

@@ -21,7 +21,7 @@ const NOT_RELEASED = /^(test|supervisor)\/|(^|\/)\.|\.d\.ts$/;
  */
 export async function gatherParts(job, kinds) {
   const { scratch, architectures } = job;
-  const hasNode = kinds.some((kind) => kind !== 'npm' && kind !== 'libraries');
+  const hasNode = kinds.some((kind) => !['npm', 'libraries', 'reference'].includes(kind));
   // The host's Node binary builds the single executable for every architecture.
   const wantedNodes = hasNode ? new Set([...architectures, ...(kinds.includes('file') ? [process.arch] : [])]) : [];
   await run(process.execPath, [join(root, 'tools/build.mjs')], { cwd: root });
@@ -35,7 +35,8 @@ export async function gatherParts(job, kinds) {
   for (const name of architectures) parts.supervisors[name] = await compileSupervisor(name, scratch);
   for (const name of wantedNodes) parts.nodes[name] = await fetchNode(name, scratch);
   parts.components = await listComponents(job, parts);
-  writeLicences(join(parts.documents, 'THIRD-PARTY-LICENSES'), parts.components);
+  const heading = 'Third-party software included in mesoctl. The npm package does not include Node.';
+  writeLicences(join(parts.documents, 'THIRD-PARTY-LICENSES'), heading, parts.components);
   return parts;
 }
 
