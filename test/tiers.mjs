@@ -100,11 +100,11 @@ export const SYSTEM_TIERS = [
   },
   {
     name: 'clients',
-    summary: 'the Python, Java and C++ libraries are linted, tested, installed and run against a secured cluster',
+    summary: 'the client libraries are linted, tested, documented, installed and run against a secured cluster',
     needs: [
       ...['root', 'iproute2', 'openssl', 'micromamba', 'jdk', 'maven'],
       ...['gcc', 'cmake', 'libcurl4-openssl-dev', 'nlohmann-json3-dev', 'libgtest-dev'],
-      ...['clang-tidy-22', 'clang-format-22'],
+      ...['clang-tidy-22', 'clang-format-22', 'doxygen'],
     ],
     hasLongForm: true,
   },
@@ -376,7 +376,7 @@ export const SYSTEM_TIERS = [
     summary: 'the files of a release are built, installed and used',
     needs: [
       ...['root', 'iproute2', 'mmdebstrap', 'micromamba', 'git-history', 'postgresql', 'busybox-static'],
-      ...['python3-venv', 'jdk', 'maven'],
+      ...['python3-venv', 'jdk', 'maven', 'doxygen'],
     ],
     longNeeds: [...GUEST, 'lintian', 'qemu-user-static', 'g++-aarch64-linux-gnu'],
     hasLongForm: true,

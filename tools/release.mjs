@@ -5,8 +5,9 @@ import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, wr
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
+import { requireGenerators } from './library-reference/build.mjs';
 import { ARCHITECTURES, requireTools } from './release/architectures.mjs';
-import { makeArchive } from './release/archive.mjs';
+import { makeArchive, makeReferenceArchive } from './release/archive.mjs';
 import { makeDeb } from './release/deb.mjs';
 import { identify } from './release/identity.mjs';
 import { makeLibraries } from './release/libraries.mjs';
@@ -16,10 +17,10 @@ import { writeSbom } from './release/sbom.mjs';
 import { ReleaseError, root } from './release/shell.mjs';
 import { makeSingleExecutable } from './release/single-executable.mjs';
 
-const USAGE = `npm run release -- [--out DIR] [--only npm,libraries,deb,file,archive] [--arch x64,arm64] [--quick]
+const USAGE = `npm run release -- [--out DIR] [--only npm,libraries,reference,deb,file,archive] [--arch x64,arm64] [--quick]
   --quick  test build: uses minimal compression and allows uncommitted changes`;
 const FOR_EACH_ARCHITECTURE = { deb: makeDeb, file: makeSingleExecutable, archive: makeArchive };
-const KINDS = ['npm', 'libraries', ...Object.keys(FOR_EACH_ARCHITECTURE)];
+const KINDS = ['npm', 'libraries', 'reference', ...Object.keys(FOR_EACH_ARCHITECTURE)];
 /** Matches artifacts of an earlier release, which may be deleted. */
 const OURS = /^((dask_)?mesoctl(-client|-spark|_openmpi)?[-_]\d.*|SHA256SUMS.*)$/;
 
@@ -73,12 +74,14 @@ async function release(scratch) {
   const { out, kinds, architectures, isQuick } = readOptions();
   const identity = identify({ mayBeDirty: isQuick });
   requireTools(architectures, kinds);
+  if (kinds.includes('reference')) requireGenerators();
   empty(out);
   process.umask(0o022);
   const job = { ...identity, out, scratch, architectures, isQuick };
   const parts = await gatherParts(job, kinds);
   if (kinds.includes('npm')) await makeNpmPackage(job, parts);
   if (kinds.includes('libraries')) await makeLibraries(job);
+  if (kinds.includes('reference')) await makeReferenceArchive(job);
   for (const [kind, make] of Object.entries(FOR_EACH_ARCHITECTURE))
     if (kinds.includes(kind)) for (const architecture of architectures) await make(job, parts, architecture);
   writeSbom(job, parts);

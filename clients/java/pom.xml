@@ -17,6 +17,7 @@
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
     <!-- A fixed time makes the jars reproducible. -->
     <project.build.outputTimestamp>2026-01-01T00:00:00Z</project.build.outputTimestamp>
+    <reference.version>${project.version}</reference.version>
   </properties>
 
   <dependencies>
@@ -96,6 +97,28 @@
             </goals>
           </execution>
         </executions>
+      </plugin>
+      <plugin>
+        <artifactId>maven-javadoc-plugin</artifactId>
+        <version>3.12.0</version>
+        <configuration>
+          <overview>reference/overview.md</overview>
+          <doctitle>mesoctl for Java ${reference.version}</doctitle>
+          <windowtitle>mesoctl for Java ${reference.version}</windowtitle>
+          <bottom>Licensed under the Apache License 2.0.</bottom>
+          <show>public</show>
+          <use>false</use>
+          <notimestamp>true</notimestamp>
+          <detectJavaApiLink>false</detectJavaApiLink>
+          <detectOfflineLinks>false</detectOfflineLinks>
+          <!-- Checkstyle reports missing comments. The group "missing" would also require each @param and @return. -->
+          <doclint>all,-missing</doclint>
+          <additionalOptions>
+            <option>-Werror</option>
+            <option>--no-fonts</option>
+            <option>--add-stylesheet "${project.basedir}/reference/overview.css"</option>
+          </additionalOptions>
+        </configuration>
       </plugin>
       <plugin>
         <artifactId>maven-install-plugin</artifactId>

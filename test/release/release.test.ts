@@ -77,8 +77,8 @@ if (isLong)
 test('SHA256SUMS covers every file', async () => {
   const { directory } = release();
   const { stdout } = await execa('sha256sum', ['--check', '--strict', 'SHA256SUMS'], { cwd: directory });
-  assert.equal(stdout.split('\n').length, 8 + 3 * architectures.length);
-  assert.equal(readdirSync(directory).length, 9 + 3 * architectures.length);
+  assert.equal(stdout.split('\n').length, 10 + 3 * architectures.length);
+  assert.equal(readdirSync(directory).length, 11 + 3 * architectures.length);
 });
 
 test('the wheels and jars have the version of the release, and contain the libraries and integrations', async () => {
@@ -95,6 +95,33 @@ test('the wheels and jars have the version of the release, and contain the libra
     const { stdout } = await execa('python3', ['-m', 'zipfile', '--list', `${directory}/${file}`]);
     assert.ok(stdout.includes(entry), `${file} lacks ${entry}`);
   }
+});
+
+test("the client's npm package has the version of the release, its types and its licences", async () => {
+  const { directory, version } = release();
+  const read = async (name: string) =>
+    (await execa('tar', ['-xzOf', `${directory}/mesoctl-client-${version}.tgz`, `package/${name}`])).stdout;
+  assert.equal(JSON.parse(await read('package.json')).version, version);
+  for (const name of ['dist/sdk/index.js', 'dist/sdk/index.d.ts', 'README.md'])
+    assert.match(await read(name), /connect/);
+  assert.match(await read('LICENSE'), /Apache License/);
+  assert.match(await read('THIRD-PARTY-LICENSES'), /^== yaml /m);
+});
+
+test('the API references have the version of the release, and contain no build path', async () => {
+  const { version } = release();
+  await execa('tar', ['-xzf', release().file('-library-reference.tar.gz')], { cwd: scratch });
+  const cwd = join(scratch, `mesoctl-${version}-library-reference`);
+  for (const page of [
+    'index.html',
+    'python/mesoctl.html',
+    'java/index.html',
+    'cpp/index.html',
+    'typescript/index.html',
+  ])
+    assert.ok(readFileSync(join(cwd, page), 'utf8').includes(version), page);
+  const paths = [`${projectRoot}/`, 'mesoctl-release'].flatMap((text) => ['-e', text]);
+  assert.equal((await execa('grep', ['-rlF', ...paths, '.'], { cwd, reject: false })).stdout, '');
 });
 
 test('the bill of materials lists the bundled components, and each has a licence text', async ({ annotate }) => {

@@ -28,6 +28,7 @@ const PACKAGES = {
   glewlwyd: 'glewlwyd',
   'docker-registry': 'docker-registry',
   'docker.io': 'dockerd',
+  doxygen: 'doxygen',
   e2fsprogs: 'mkfs.ext4',
   fish: 'fish',
   fuse3: 'fusermount3',

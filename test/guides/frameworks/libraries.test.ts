@@ -5,5 +5,5 @@ import { PYTHON_LIBRARY, PYTHON_LOGIN, preparePython } from './python-library.js
 
 testGuide('frameworks/libraries.md', {
   prepare: preparePython,
-  setup: `${ONE_MACHINE}${PYTHON_LIBRARY}${PYTHON_LOGIN}\n$ mkdir node_modules && ln -s ${projectRoot} node_modules/mesoctl`,
+  setup: `${ONE_MACHINE}${PYTHON_LIBRARY}${PYTHON_LOGIN}\n$ mkdir node_modules && ln -s ${projectRoot}/clients/typescript node_modules/mesoctl-client`,
 });
