@@ -1,6 +1,7 @@
 import { Parser } from '@oclif/core';
 import { expect, it } from 'vitest';
 import { runJob } from '../../../src/cli/workloads/job/run-job.js';
+import { describeWait } from '../../../src/cli/workloads/job/stop-job.js';
 import { describeZeroTimeLimit } from '../../../src/cli/workloads/job/submission-checks.js';
 import { splitEntrypoint } from '../../../src/cli/workloads/project/run-in-service.js';
 import AppRun from '../../../src/commands/app/run.js';
@@ -56,4 +57,10 @@ it.each([
 
 it('project run refuses an entrypoint that Compose would cut at a shell operator', () => {
   expect(() => splitEntrypoint('migrate && serve')).toThrow('needs a shell');
+});
+
+it('job stop names the unreachable agent that it waits for', () => {
+  expect(describeWait({ id: 'a.1', isAgentLost: true, place: { host: 'n7' } } as never)).toContain(
+    'unreachable agent n7',
+  );
 });

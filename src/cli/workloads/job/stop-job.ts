@@ -13,6 +13,7 @@ import { type ArrayIndexes, memberIndexesOf, parseArrayIndexes } from '../../../
 import { isRunActive, RUN_OUTCOME_PHRASES } from '../../../views/fields/services/job.js';
 import { DESTRUCTIVE, type NameUse } from '../../../views/operations/deleted-names.js';
 import { confirm } from '../../shared/input/confirm.js';
+import { Progress } from '../../shared/output/progress.js';
 import { type ChangeSession, withChangeSession } from '../../shared/sessions/change-session.js';
 import { type ServicesSession, send } from '../../shared/sessions/services-session.js';
 import type { ServicesWatch } from '../../shared/sessions/services-watch.js';
@@ -106,6 +107,12 @@ async function findOtherWork(
   return selectOtherWork(jobs, tasks ?? [], isSelected);
 }
 
+/** Says what the stop of a run waits for. The scheduler gives up a task after its agent has been unreachable for ten minutes. */
+export function describeWait({ id, isAgentLost, place }: Run): string {
+  if (isAgentLost !== true) return `Waiting for ${id} to exit`;
+  return `Waiting up to 10 minutes for the unreachable agent ${place?.host ?? 'of the run'}. Ctrl-C ends only the wait`;
+}
+
 function describeStop({ id, killedAfterGraceSeconds: grace, state }: Run): string {
   return `${id} ${RUN_OUTCOME_PHRASES[state] ?? 'is being stopped'}.${grace ? ` It was ${forcedKillText(grace)}.` : ''}`;
 }
@@ -197,6 +204,7 @@ async function waitForRuns(
   const seen = new Map(runs.map((run) => [run.id, run]));
   let job = runs[0]?.jobId ?? '';
   let watch: ServicesWatch | undefined;
+  const progress = new Progress(session.console, 'Waiting for the runs to exit', session.nowMs);
   try {
     watch = await watchRuns(session, AbortSignal.any([deadline, interrupts.stage(0)]));
     for (const run of seen.values()) {
@@ -216,6 +224,7 @@ async function waitForRuns(
             if (before.jobId === job)
               seen.set(id, known.get(id) ?? (isRunActive(before) ? { ...before, state: 'stopped' } : before));
           const isActive = members?.some(({ index }) => indexes?.has(index)) ?? isRunActive(seen.get(run.id) ?? run);
+          progress.update(describeWait(seen.get(run.id) ?? run));
           return isActive ? undefined : true;
         },
       );
@@ -231,6 +240,7 @@ async function waitForRuns(
       );
     if (interrupts.first === undefined) throw error;
   } finally {
+    progress.end();
     watch?.close();
   }
   return [...seen.values()];
