@@ -214,6 +214,17 @@ test('job run LABEL names a queued run that can never start', async () => {
   });
 });
 
+test('job run --start-at waits in the queue, and refuses a time in the past', async () => {
+  const { older } = await submit('--start-at 2200-01-01T12:00', 'true');
+  expect(await output('job queue')).toMatch(RegExp(`${jobOf(older)}.* waits for its start time, 2200-01-01 12:00`));
+  expect(await mesoctl('job run --start-at 2020-01-01', 'true')).toMatchObject({ status: 2 });
+});
+
+test('a gang starts at its start time', async () => {
+  const { older } = await submit('--nodes 1 --start-at 1s', 'true');
+  await untilState(older, 'succeeded');
+});
+
 describe('--export and the home directory', () => {
   const expected = `birds ${directory}`;
 

@@ -42,6 +42,10 @@ export default class JobRun extends BaseCommand {
     export: exportFlag,
     sandbox: Flags.boolean({ summary: 'start in the sandbox, not in the current directory', exclusive: ['workdir'] }),
     suspend: Flags.boolean({ summary: 'hold the run in the queue until job resume' }),
+    'start-at': Flags.string({
+      summary: 'wait in the queue until this time: 22:00, sat 02:00, in 2h',
+      helpValue: 'TIME',
+    }),
     interactive: Flags.boolean({ char: 'i', summary: 'pass stdin to the command; the run stops when you disconnect' }),
     tty: Flags.boolean({ char: 't', summary: 'allocate a terminal' }),
     lease: Flags.string({

@@ -339,6 +339,10 @@ export const runRequestSchema = z.strictObject({
     .optional()
     .describe('What the client attaches to. The default of `lease` is then two minutes.'),
   lease: lease('Stops the run'),
+  start_at: z.iso
+    .datetime({ offset: true })
+    .optional()
+    .describe('Starts no task before this time. `wait` counts from it.'),
   paused: z.boolean().optional().describe('Starts no task until the action `resume`.'),
   args: z.array(z.string()).optional().describe('Replaces the command for this run.'),
   env: stringMap.optional().describe('Adds variables for this run.'),

@@ -1,4 +1,4 @@
-/** Time-based transitions of a run: backoff, start deadline and timeout. Pure; times are Unix ms. */
+/** Time-based transitions of a run: start time, backoff, start deadline and timeout. Pure; times are Unix ms. */
 import type { Run } from '../records/jobs.js';
 import { effectiveKillGraceSeconds } from '../spec/app-traits.js';
 import type { RunSpec } from '../spec/job-spec.js';
@@ -8,6 +8,9 @@ import { attemptStartOf, finishRun, MAX_RUN_BACKOFF_MS } from './run.js';
 const DEFAULT_GRACE_SECONDS = 3;
 /** Time for a task to start and for the agents' default grace period, which a run's `timeout` does not include. */
 const RUNTIME_MARGIN_SECONDS = 60;
+
+/** The longest sleep before a start time. Timers are monotonic, so they would miss a step of the clock. */
+const START_RECHECK_MS = 60_000;
 
 /** How long timeouts and start deadlines are postponed after a forward step of the clock, which may be corrected. */
 export const RUN_DEADLINE_SETTLE_MS = 10 * 60_000;
@@ -39,13 +42,22 @@ export function nextRunDeadline(run: Run, now: number, postponedMs: number): num
   if (isAheadOfClock(run, now)) return now;
   const earliest = now + postponedMs;
   if (state !== 'waiting') return ending === undefined ? finite(Math.max(earliest, limitOf(run))) : undefined;
+  const startAt = awaitedStartOf(run, now);
+  if (startAt !== undefined) return Math.min(startAt, now + START_RECHECK_MS);
   const deadline = Math.max(earliest, startDeadlineOf(run));
   const pauseMs = backoffLeftMs(run, now);
   return finite(pauseMs > 0 ? Math.min(deadline, now + pauseMs) : deadline);
 }
 
-function startDeadlineOf({ hold, startBy }: Run): number {
-  return (hold === undefined ? startBy : undefined) ?? Number.POSITIVE_INFINITY;
+/** Returns the start time of a run that still waits for it. */
+export function awaitedStartOf({ spec, state }: Run, now: number): number | undefined {
+  const { startAt = now } = spec.run;
+  return state === 'waiting' && startAt > now ? startAt : undefined;
+}
+
+function startDeadlineOf({ hold, spec: { run }, startBy }: Run): number {
+  if (hold !== undefined || startBy === undefined) return Number.POSITIVE_INFINITY;
+  return run.startAt === undefined ? startBy : Math.max(startBy, run.startAt + run.maxLaunchDelaySeconds * 1000);
 }
 
 /** Lifts the run's hold, and postpones its start deadline by the time for which it was held. */

@@ -31,7 +31,7 @@ import type { JobTable } from './job-table.js';
 import { Leases } from './leases.js';
 import { applyMemberChange, concludeRun, listStartableMembers, mustStopMembers, newMember } from './member-rules.js';
 import { endTask, isGang, mayRestart, placeRun, stopRun, unitsOf, withUnusedTaskId } from './run.js';
-import { applyRunDeadlines, backoffLeftMs, nextRunDeadline } from './run-clock.js';
+import { applyRunDeadlines, awaitedStartOf, backoffLeftMs, nextRunDeadline } from './run-clock.js';
 import { buildRunPlacementDemand, taskTemplateOf } from './run-demand.js';
 import { RunLimiter } from './run-limiter.js';
 import { stoppedIndexesOf } from './stopped-indexes.js';
@@ -477,6 +477,8 @@ export class RunTracker {
     const { blockedBy = [], isReplacing, jobId, notBefore = 0, spec } = run;
     if (run.hold !== undefined) return { type: 'held', account: run.hold.account };
     if (isRunBlocked(run)) return { type: 'parent', runIds: blockedBy.map(({ runId }) => runId) };
+    const startAt = awaitedStartOf(run, host.now.unixMs);
+    if (startAt !== undefined) return { type: 'start-time', at: startAt };
     const secret = host.secrets.findUnavailableFor(run);
     if (secret !== undefined) {
       host.watchSecrets();

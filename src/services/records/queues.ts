@@ -109,6 +109,8 @@ export type TaskSize = Readonly<Record<'cpus' | 'mem' | 'disk' | 'gpus', number>
 export type RunBlocker =
   /** `account` has suspended the run. */
   | { readonly type: 'held'; readonly account?: string | undefined }
+  /** The run may start from `at`, in Unix ms. */
+  | { readonly type: 'start-time'; readonly at: number }
   | { readonly type: 'parent'; readonly runIds: readonly string[] }
   /** The array has reached its limit of concurrent indexes: its own `%N` setting, or the global maximum. */
   | { readonly type: 'array-limit'; readonly limit: number }

@@ -77,6 +77,7 @@ export const RUN_FIELDS = {
   output: { hidden: 'native', level: 6 },
   error: { hidden: 'native', level: 6 },
   interactive: { level: 6 },
+  startAt: { level: 8, feature: '--start-at' },
   requeue: { hidden: 'native', level: 7 },
 } as const satisfies FieldTable<RunSpec>;
 

@@ -46,7 +46,7 @@ export interface BatchSettings {
 
 /** The settings that a single run may override. An absent key keeps the job's value. */
 export type RunSettings = BatchSettings & { readonly maxLaunchDelaySeconds?: number } & Partial<
-    Pick<RunSpec, 'constraints' | 'interactive'>
+    Pick<RunSpec, 'constraints' | 'interactive' | 'startAt'>
   >;
 
 export interface RunSpec extends ImageSettings, BatchSettings {
@@ -62,6 +62,8 @@ export interface RunSpec extends ImageSettings, BatchSettings {
    * stopped unless the client keeps renewing its lease.
    */
   readonly interactive?: 'stdin' | 'terminal' | undefined;
+  /** The earliest start, in Unix ms. Set only on a run, never on a job. */
+  readonly startAt?: number | undefined;
   readonly cpus: number;
   readonly mem: number;
   readonly disk: number;

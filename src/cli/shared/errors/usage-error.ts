@@ -21,6 +21,7 @@ export interface CommandInvocation {
 /** Slurm's flags, and the flags of the job commands that replace them (docs/batch/from-slurm.md#translate-your-commands). */
 const SLURM_EQUIVALENTS: ReadonlyMap<string, string> = new Map([
   ['--account', '--role'],
+  ['--begin', '--start-at'],
   ['--chdir', '--workdir'],
   ['--constraint', '--where'],
   ['--cpus-per-task', '--cpus'],

@@ -7,6 +7,7 @@ const RELEASES = {
   'condition-groups': '0.5.0',
   leases: '0.4.0',
   'run-changes': '0.4.0',
+  'start-times': '0.5.0',
   submissions: '0.4.0',
 } as const;
 

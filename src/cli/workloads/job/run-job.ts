@@ -17,6 +17,7 @@ import { ENV_FILE_VARIABLE, SUBMIT_DIR_VARIABLE } from '../../../services/spec/j
 import { projectNameOf, serviceNameOf } from '../../../services/spec/project-spec.js';
 import { submitDocuments } from '../../../views/operations/submit-documents.js';
 import { isJobLabel, JOB_LABEL_KEY, JOB_LABEL_RULE } from '../../../wire/job-label.js';
+import { parseTimeExpression } from '../../shared/args/parse-time.js';
 import { DEFAULT_CPUS, DEFAULT_MEM } from '../../shared/args/task-resources.js';
 import { attemptEach } from '../../shared/errors/join-failures.js';
 import { InterruptSignalListener } from '../../shared/input/interrupts.js';
@@ -61,6 +62,7 @@ export interface JobRunFlags extends ServicesSessionFlags, RunOutputOptions {
   readonly json: boolean;
   readonly lease?: string | undefined;
   readonly suspend?: boolean | undefined;
+  readonly 'start-at'?: string | undefined;
 }
 
 /** Runs the job, or a temporary one if `name` is undefined. Returns the exit status. `given` has the names of the task flags that the user set. */
@@ -84,10 +86,12 @@ export function runJob(
       suggestions: ['mesoctl job run -- COMMAND', 'mesoctl job list'],
     });
   const tie = tieToCommand(flags);
+  const start_at = parseStartTime(flags['start-at']);
   const env = { ...(flags.tty && getTerminalEnvVars()), ...envOf(input) };
   return withServicesSession(flags, async (session) => {
     const { native } = session.services;
     if (tie.lease !== undefined) await requireFeature('leases', '--lease', session);
+    if (start_at !== undefined) await requireFeature('start-times', '--start-at', session);
     if (flags.suspend) await requireFeature('run-changes', '--suspend', session);
     if (input.label !== undefined || input.exports) await requireFeature('submissions', '--name or --export', session);
     const named = name === undefined ? [] : await findJobsToRun(name, session);
@@ -116,7 +120,7 @@ export function runJob(
     for (const warning of [...describeStuckRuns(named), ...describeZeroTimeLimit(input)])
       session.console.printMessage(`mesoctl: warning: ${warning}`);
     const after = await resolveRunConditions(flags, session);
-    const common = { after, paused: flags.suspend || undefined, ...tie, ...attachmentOf(flags) };
+    const common = { after, start_at, paused: flags.suspend || undefined, ...tie, ...attachmentOf(flags) };
     const submit = (request: RunRequest) =>
       send(session, (signal) => native.submitRun({ ...request, ...common }, signal));
     const start = async (envFile?: string) => {
@@ -157,6 +161,15 @@ export function runJob(
     };
     return followNewRun(session, flags, () => (input.exports ? submitWithEnvironment(session, start) : start()));
   });
+}
+
+/** Returns the time in ISO 8601. Throws BAD_INPUT, also for a time in the past, which is probably a mistyped date. */
+function parseStartTime(text: string | undefined): string | undefined {
+  if (text === undefined) return undefined;
+  const now = Date.now();
+  const at = unwrapParsedFlag('--start-at', parseTimeExpression(text, now));
+  if (at < now) throw invalidFlagError('--start-at', `"${text}" is in the past: give a later time, or omit the flag`);
+  return new Date(at).toISOString();
 }
 
 /** Points to `project run` if the new job would have the name of a project's app. */

@@ -173,7 +173,7 @@ export class RunWatch {
       if (rank.agentId !== undefined && rank.state !== 'waiting' && rank.state !== 'starting')
         this.#readLogs(rank.taskId, rank.index);
     this.#hasStarted ||= this.#logs.size > 0 || (state !== 'waiting' && members?.waiting !== members?.total);
-    if (!this.#waitsWithoutLimit && !isRunBlocked(run))
+    if (!this.#waitsWithoutLimit && !isRunBlocked(run) && run.queued?.reason.type !== 'start-time')
       this.#placementTimer ??= setTimeout(() => this.#onTimeout(), clampTimerDelay(this.#session.cluster.timeoutMs));
     if (this.#isLate && !this.#hasStarted && state === 'waiting') throw this.#notPlacedError(run, awaitedSecret);
     return run.verdict.state === 'pending' ? undefined : run;
@@ -264,8 +264,8 @@ export class RunWatch {
   }
 
   /**
-   * Handles the timeout, which limits only the wait for the first agent, not the wait for other runs. A run that has been placed is followed until
-   * it finishes.
+   * Handles the timeout, which limits only the wait for the first agent, not the wait for other runs or a start time.
+   * A run that has been placed is followed until it finishes.
    */
   #onTimeout(): void {
     this.#isLate = true;

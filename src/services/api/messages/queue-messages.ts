@@ -65,6 +65,8 @@ export function describeWaitReason({ needs, reason, role, since }: QueuedRun): s
       return `was suspended${reason.account === undefined ? '' : ` by ${reason.account}`}`;
     case 'parent':
       return `waits for ${formatFirst(reason.runIds.map(shortRunName))}`;
+    case 'start-time':
+      return `waits for its start time, ${formatLocalDateTime(reason.at / 1000).slice(0, 16)}`;
     case 'array-limit':
       return `runs at most ${formatCount(reason.limit)} of its indexes at a time`;
     case 'task-limit':

@@ -49,6 +49,7 @@ const INFO: InfoResource = {
     'file-access',
     'storage-classes',
     'condition-groups',
+    'start-times',
     'avoid-hosts',
   ],
 };

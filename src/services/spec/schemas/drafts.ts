@@ -77,7 +77,7 @@ interface RunChanges extends RequestedImageSettings, ImageOptions {
 }
 
 export type RunDraft = Draft<
-  Omit<RunSpec, 'accountDefaults' | 'constraints' | 'container' | 'interactive' | 'retryDeadlineSeconds'>,
+  Omit<RunSpec, 'accountDefaults' | 'constraints' | 'container' | 'interactive' | 'retryDeadlineSeconds' | 'startAt'>,
   RunChanges,
   'cpus' | 'disk' | 'fetch' | 'gpus' | 'maxLaunchDelaySeconds' | 'mem' | 'networks' | 'retries'
 >;

@@ -1,4 +1,4 @@
-/** What a new run waits for: groups of conditions on other runs. */
+/** What a new run waits for: groups of conditions on other runs, and its start time. */
 import { expect, it } from 'vitest';
 import { REPORT, startNativePort } from './native-fixture.js';
 
@@ -32,4 +32,32 @@ it('refuses a group while a master of 0.4.0 could take over', async () => {
   masters.push({ name: 'm2', features: 7 });
   expect((await submit({ after: [{ job, on: 'failure' }] })).status).toBeLessThan(300);
   expect((await submit({ after: [{ job, on: 'failure', group: 0 }] })).status).toBe(409);
+});
+
+it.each([{}, { array: '1-2' }, { wait: '1m' }])('a run with %j waits for its start time', async (keys) => {
+  const { machine, runOf, submit, world } = await start();
+  const at = world.unixMs + 3_600_000;
+  const { name } = (await submit({ ...keys, start_at: new Date(at).toISOString() })).json;
+  world.advance(at - world.unixMs - 1);
+  expect([machine.jobs.queue.find(name)?.reason, world.cluster.tasks.size]).toEqual([{ type: 'start-time', at }, 0]);
+  world.advance(20_000);
+  expect([runOf(name)?.state, world.cluster.tasks.size > 0]).toEqual([expect.stringMatching(/starting|running/), true]);
+});
+
+it('counts the limit of a wait from the start time', async () => {
+  const { runOf, submit, world } = await start();
+  const at = world.unixMs + 3_600_000;
+  const document = { ...REPORT, cpus: 999 };
+  const { name } = (await submit({ document, wait: '10m', start_at: new Date(at).toISOString() })).json;
+  world.advance(at - world.unixMs + 590_000);
+  expect(runOf(name)?.state).toBe('waiting');
+  world.advance(20_000);
+  expect(runOf(name)?.state).toBe('missed');
+});
+
+it('refuses an invalid start time, and any while a master of 0.4.0 could take over', async () => {
+  const { masters, submit } = await start();
+  masters.push({ name: 'm2', features: 7 });
+  expect((await submit({ start_at: 'soon' })).status).toBe(422);
+  expect((await submit({ start_at: '2200-01-01T00:00:00+01:00' })).status).toBe(409);
 });

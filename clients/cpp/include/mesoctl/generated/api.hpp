@@ -2242,6 +2242,8 @@ struct SubmitRunRequest {
   std::optional<std::int64_t> requeue{};
   /// Keeps this run off the agents with these host names, in addition to the constraints of its job.
   Box<std::vector<std::string>> avoid_hosts{};
+  /// Starts no task before this time. `wait` counts from it.
+  std::optional<std::string> start_at{};
   Json extra{};  ///< The fields that this release does not know.
   [[nodiscard]] Json to_json() const;
   static SubmitRunRequest from_json(const Json& json);

@@ -1619,6 +1619,8 @@ class SubmitRunRequest(TypedDict):
     """What the client attaches to. The default of `lease` is then two minutes."""
     lease: NotRequired[str]
     """Stops the run after this long without the action `renew`. From `5s` to `24h`."""
+    start_at: NotRequired[str]
+    """Starts no task before this time. `wait` counts from it."""
     paused: NotRequired[bool]
     """Starts no task until the action `resume`."""
     args: NotRequired[list[str]]
@@ -1829,6 +1831,8 @@ class RunOptions(TypedDict):
     """What the client attaches to. The default of `lease` is then two minutes."""
     lease: NotRequired[str]
     """Stops the run after this long without the action `renew`. From `5s` to `24h`."""
+    start_at: NotRequired[str]
+    """Starts no task before this time. `wait` counts from it."""
     paused: NotRequired[bool]
     """Starts no task until the action `resume`."""
     args: NotRequired[list[str]]

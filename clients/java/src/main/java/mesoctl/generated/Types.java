@@ -3216,6 +3216,10 @@ public final class Types {
     public String lease() { return readField("lease", STRING); }
     /** Stops the run after this long without the action <code>renew</code>. From <code>5s</code> to <code>24h</code>. */
     public SubmitRunRequest lease(String value) { set("lease", value); return this; }
+    /** Starts no task before this time. <code>wait</code> counts from it. */
+    public String startAt() { return readField("start_at", STRING); }
+    /** Starts no task before this time. <code>wait</code> counts from it. */
+    public SubmitRunRequest startAt(String value) { set("start_at", value); return this; }
     /** Starts no task until the action <code>resume</code>. */
     public Boolean paused() { return readField("paused", BOOLEAN); }
     /** Starts no task until the action <code>resume</code>. */
