@@ -29,8 +29,9 @@ export async function buildReferences({ out, scratch, version }, languages = LAN
   for (const name of languages) {
     const work = join(scratch, `reference-${name}`);
     mkdirSync(work);
-    const pages = await GENERATORS[name].generate(work, version);
-    const broken = findBrokenLinks(pages);
+    const { generate, ignoredLinks } = GENERATORS[name];
+    const pages = await generate(work, version);
+    const broken = findBrokenLinks(pages).filter((link) => !ignoredLinks?.test(link));
     if (broken.length > 0) throw new ReleaseError(`the reference for ${name} has broken links:\n${broken.join('\n')}`);
     rmSync(join(out, name), { recursive: true, force: true });
     copy(pages, join(out, name));

@@ -23,6 +23,8 @@ export const GENERATORS = {
     probe: ['doxygen', '--version'],
     remedy: 'Run: apt-get install --no-install-recommends doxygen',
     generate: runDoxygen,
+    // Doxygen 1.18 links to letters that its member indexes lack.
+    ignoredLinks: /#index_.$/,
   },
   typescript: {
     title: 'TypeScript and JavaScript',
