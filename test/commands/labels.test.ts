@@ -2,8 +2,8 @@
 import { chmodSync, existsSync, mkdirSync, mkdtempSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir, userInfo } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { CommandHost } from '../e2e/cli-process.js';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
+import { CliRun, CommandHost } from '../e2e/cli-process.js';
 import { API_POLL, waitForScheduler } from '../e2e/services-fixture.js';
 import type { Json } from '../harness/api.mjs';
 import { type Cluster, startCluster, untilAgentsActive } from '../harness/cluster.mjs';
@@ -149,6 +149,13 @@ describe('a command that uses one run takes the newest, and names the others on 
       stdout: expect.stringContaining(expected.replace('JOB', jobOf(newest))),
       stderr: expect.stringContaining(`${older} (running)`),
     });
+  });
+
+  test('task forward LABEL', async () => {
+    const forward = new CliRun(['task', 'forward', twins.label, '0:8888'], { MESOCTL_MASTER: cluster.master.address });
+    onTestFinished(() => void forward.child.kill());
+    await until('it listens', () => `${forward.stdout}${forward.stderr}`.includes('127.0.0.1:'), API_POLL);
+    expect(forward.stderr).toContain(`using ${jobOf(twins.newest)}`);
   });
 
   test('a run that is named as in job queue needs no note', async () => {

@@ -153,6 +153,16 @@ test('--mine selects the runs of one account, and --index single indexes', async
   expect((await run('job stop --mine', undefined, 'bob')).stderr).toMatch(/^bobs\S+ was stopped/);
 });
 
+test('job signal reaches a run of the same Unix user, and no other', async () => {
+  const script = 'trap "exit 0" USR1; echo ready; while :; do sleep 1; done';
+  const id = await output('job run -d --name checkpoint', script);
+  await untilState(id, 'running');
+  await until('it has its handler', async () => (await run(`job logs ${id}`)).stdout !== '', API_POLL);
+  expect(await run(`job signal ${id} USR1`, undefined, 'eve')).toMatchObject({ status: 4 });
+  await output('job signal checkpoint USR1');
+  await untilState(id, 'succeeded');
+});
+
 test('job run -it explains its wait, gives a terminal, and stops when that closes', async () => {
   const open = (line: string) =>
     new PtyProgram({
