@@ -148,8 +148,10 @@ afterAll(async () => {
 
 step('deploys production and staging, and a preview that leaves nothing behind', async () => {
   for (const heading of ['Deploy production', 'Deploy a preview']) await run(commandsOf('apps/staging.md', heading));
-  const left = await run('for noun in project volume secret; do mesoctl $noun list -o name; done');
-  expect([left.includes('shop-staging'), left.includes('shop-pr')]).toEqual([true, false]);
+  const list = () => run('for noun in project volume secret; do mesoctl $noun list -o name; done');
+  // The agent destroys a volume after the tasks have stopped, which is all that the command waits for.
+  await until('nothing of the preview is left', async () => !(await list()).includes('shop-pr'), WAIT);
+  expect(await list()).toContain('shop-staging');
 });
 
 step('rotates the password while every request succeeds', async () => {
