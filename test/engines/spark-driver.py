@@ -14,11 +14,11 @@ sc = SparkContext()
 directory = Path.cwd()
 
 
-def restart(key: str, value: str) -> None:
-    """Starts another session in the same JVM, without an image and with one further setting."""
+def restart(settings: dict[str, str]) -> None:
+    """Starts another session in the same JVM, without an image and with further settings."""
     global sc
     sc.stop()
-    sc = SparkContext(conf=SparkConf().set("spark.mesoctl.image", "null").set(key, value))
+    sc = SparkContext(conf=SparkConf().set("spark.mesoctl.image", "null").setAll(list(settings.items())))
 
 
 def wait_for(path: Path) -> None:
@@ -47,6 +47,25 @@ def crash() -> None:
         os.kill(int(Path(f"/proc/{os.getppid()}/stat").read_text().split()[3]), signal.SIGKILL)
 
     sc.range(1, numSlices=1).foreach(kill)
+
+
+def fail_on(ip: str, gate: str) -> int:
+    """Runs two tasks, which fail on one host once the gate opens."""
+
+    def check(number: int) -> int:
+        hold(gate)
+        if os.environ["SPARK_LOCAL_IP"] == ip:
+            raise OSError("this host is faulty")
+        return number
+
+    return sc.range(2, numSlices=2).map(check).count()
+
+
+def log_urls() -> list[str]:
+    """Returns the links to executor logs that Spark's UI shows."""
+    executors = sc._jsc.sc().statusStore().executorList(True)
+    logs = (executors.apply(i).executorLogs() for i in range(executors.size()))
+    return [links.apply("log") for links in logs if not links.isEmpty()]
 
 
 for number in itertools.count(1):

@@ -17,7 +17,7 @@ export class SparkDriver {
     chmodSync(cwd, 0o777);
     const script = join(projectRoot, 'test/engines/spark-driver.py');
     const [command, ...args] = submitCommand(spark, script, { 'spark.local.dir': cwd, ...settings });
-    const env = { ...cluster.envOf(), SPARK_LOCAL_IP: cluster.clientIp };
+    const env = { ...cluster.envOf(), SPARK_LOCAL_IP: cluster.clientIp, LANG: 'C.UTF-8' };
     this.process = new StartedProcess({ name: 'spark', logPath: join(cwd, 'log'), command, args, cwd, env });
     this.#directory = cwd;
   }
@@ -49,6 +49,12 @@ export class SparkDriver {
       const names = readdirSync(this.#directory).filter((name) => name.startsWith(`${gate},`));
       return names.length >= count && names.map((name) => name.split(',')).map(([, , ip, image]) => ({ ip, image }));
     });
+  }
+
+  /** Starts another session in the same JVM, without an image, and resolves with its job. */
+  async restart(settings: Readonly<Record<string, string>>): Promise<string> {
+    await this.evaluate(`restart(${JSON.stringify(settings)})`);
+    return this.evaluate('sc.applicationId');
   }
 
   open(gate: string): void {

@@ -27,6 +27,11 @@ final class ExecutorCommand {
             fi
             [ "$LIBPROCESS_IP" != 0.0.0.0 ] || unset LIBPROCESS_IP
             export SPARK_LOCAL_IP="${SPARK_LOCAL_IP:-${LIBPROCESS_IP:-$HOST}}"
+            # Without a locale, Java encodes file names as ASCII. LC_ALL and LC_CTYPE take precedence.
+            export LANG="${LANG:-C.UTF-8}"
+            # The executor sends these to the driver when it registers.
+            export SPARK_EXECUTOR_ATTRIBUTE_AGENT_HOST="$HOST" SPARK_EXECUTOR_ATTRIBUTE_TASK_ID="$MESOS_TASK_ID"
+            export SPARK_EXECUTOR_ATTRIBUTE_FRAMEWORK_ID="$MESOS_FRAMEWORK_ID"
 
             # A killed JVM leaves its shuffle files behind.
             IFS=, scratch=

@@ -9,12 +9,13 @@ import mesoctl.generated.Types.TaskCause;
  *
  * @param isCausedByApp whether it counts as a failure of the executor's start, or of the tasks that it was running
  * @param task the task whose stderr may explain it, or null
+ * @param host the agent on which its command ran, or null
  */
-record ExecutorExit(int status, boolean isCausedByApp, String message, String task) {
+record ExecutorExit(int status, boolean isCausedByApp, String message, String task, String host) {
     static final int NO_STATUS = -1;
 
     static ExecutorExit external(String message) {
-        return new ExecutorExit(NO_STATUS, false, message, null);
+        return new ExecutorExit(NO_STATUS, false, message, null, null);
     }
 
     /** Returns null while the run's executor is running or may still start. */
@@ -28,11 +29,11 @@ record ExecutorExit(int status, boolean isCausedByApp, String message, String ta
             boolean isCausedByApp = task.cause() == TaskCause.EXITED || task.cause() == TaskCause.MEMORY;
             int status =
                     task.exitStatus() == null ? NO_STATUS : task.exitStatus().intValue();
-            return new ExecutorExit(status, isCausedByApp, message, task.id());
+            return new ExecutorExit(status, isCausedByApp, message, task.id(), task.host());
         }
         if (run.endedAt() == null) return null;
         var verdict = run.verdict();
         var message = verdict.codeAsString() + ": " + verdict.message();
-        return new ExecutorExit(NO_STATUS, true, message, verdict.subject().task());
+        return new ExecutorExit(NO_STATUS, true, message, verdict.subject().task(), null);
     }
 }

@@ -7,12 +7,15 @@ import java.util.concurrent.TimeUnit;
 import mesoctl.MesoctlException;
 import org.apache.spark.resource.ResourceProfile;
 import org.apache.spark.rpc.RpcAddress;
+import org.apache.spark.rpc.RpcCallContext;
 import org.apache.spark.scheduler.ExecutorExited;
 import org.apache.spark.scheduler.TaskSchedulerImpl;
 import org.apache.spark.scheduler.cluster.CoarseGrainedClusterMessages.LaunchedExecutor;
+import org.apache.spark.scheduler.cluster.CoarseGrainedClusterMessages.RegisterExecutor;
 import org.apache.spark.scheduler.cluster.CoarseGrainedClusterMessages.RemoveExecutor;
 import org.apache.spark.scheduler.cluster.CoarseGrainedSchedulerBackend;
 import org.apache.spark.scheduler.cluster.SchedulerBackendUtils;
+import org.apache.spark.util.Utils;
 import scala.Option;
 import scala.PartialFunction;
 import scala.collection.immutable.Map;
@@ -27,22 +30,36 @@ final class MesoctlBackend extends CoarseGrainedSchedulerBackend {
 
     private final TaskSchedulerImpl scheduler;
     private final Session session;
+    private final AvoidedAgents avoidedAgents;
     private final ExecutorPool pool;
     private final int initialExecutors;
     private final Thread thread = new Thread(this::reconcileUntilStopped, "mesoctl-executors");
     private final Semaphore changes = new Semaphore(0);
     private volatile boolean isStopped;
+    private volatile boolean hasLeaseExpired;
     private volatile RuntimeException failure;
 
     MesoctlBackend(TaskSchedulerImpl scheduler, Session session) {
         super(scheduler, scheduler.sc().env().rpcEnv());
         this.scheduler = scheduler;
         this.session = session;
-        pool = new ExecutorPool(session, this::reportExit, System::nanoTime);
-        int fallback = conf().contains("spark.cores.max")
-                ? Math.max(1, conf().getInt("spark.cores.max", 0) / ExecutorCommand.cores(conf()))
-                : SchedulerBackendUtils.DEFAULT_NUMBER_EXECUTORS();
-        initialExecutors = SchedulerBackendUtils.getInitialTargetExecutorNumber(conf(), fallback);
+        avoidedAgents = new AvoidedAgents(() -> asJava(scheduler.excludedNodes()), System::nanoTime);
+        pool = new ExecutorPool(session, avoidedAgents, this::reportExit, System::nanoTime);
+        initialExecutors = SchedulerBackendUtils.getInitialTargetExecutorNumber(conf(), defaultExecutors());
+    }
+
+    private int defaultExecutors() {
+        if (conf().contains("spark.cores.max")) {
+            return Math.max(1, conf().getInt("spark.cores.max", 0) / ExecutorCommand.cores(conf()));
+        }
+        int count = SchedulerBackendUtils.DEFAULT_NUMBER_EXECUTORS();
+        if (!conf().contains("spark.executor.instances") && !Utils.isDynamicAllocationEnabled(conf())) {
+            log().warn(
+                            "Using the default of {} executors. Set spark.executor.instances to change that;"
+                                    + " spark-submit ignores --num-executors for this master",
+                            count);
+        }
+        return count;
     }
 
     @Override
@@ -50,7 +67,7 @@ final class MesoctlBackend extends CoarseGrainedSchedulerBackend {
         super.start();
         // The first executor may fetch the settings before SparkContext has added this one.
         conf().set("spark.app.id", applicationId());
-        session.open(this::fail);
+        session.open(this::onRefused);
         requestExecutors(initialExecutors);
         thread.setDaemon(true);
         thread.start();
@@ -121,12 +138,29 @@ final class MesoctlBackend extends CoarseGrainedSchedulerBackend {
 
     private void reconcile() {
         try {
+            if (hasLeaseExpired) {
+                session.restore(this::onRefused);
+                hasLeaseExpired = false;
+            }
             pool.reconcile();
         } catch (MesoctlException.Denied | MesoctlException.Invalid | MesoctlException.NotFound e) {
-            fail(e);
+            onRefused(e);
         } catch (MesoctlException e) {
             if (isStopped) return;
             log().warn("Cannot update the executors of job {}; retrying: {}", session.id(), e.getMessage());
+        }
+    }
+
+    /** Handles an error that a retry would not fix. Only an expired lease lets the session continue. */
+    private void onRefused(MesoctlException cause) {
+        if (Session.isLeaseExpiry(cause)) {
+            hasLeaseExpired = true;
+            changes.release();
+        } else if (cause instanceof MesoctlException.NotFound) {
+            var causes = ". The job was deleted, or its lease expired and the masters are older than 0.5.0";
+            fail(new IllegalStateException(cause.getMessage() + causes + ". Start a new session", cause));
+        } else {
+            fail(cause);
         }
     }
 
@@ -172,7 +206,17 @@ final class MesoctlBackend extends CoarseGrainedSchedulerBackend {
             return observer.andThen(super.receive());
         }
 
+        @Override
+        public PartialFunction<Object, BoxedUnit> receiveAndReply(RpcCallContext context) {
+            PartialFunction<Object, Object> observer = PartialFunction.fromFunction(this::observe);
+            return observer.andThen(super.receiveAndReply(context));
+        }
+
         private Object observe(Object message) {
+            if (message instanceof RegisterExecutor executor) {
+                var host = asJava(executor.attributes()).get("AGENT_HOST");
+                if (host != null) avoidedAgents.onRegistered(executor.hostname(), host);
+            }
             // Registration is too early to count as a start, because the executor's plug-ins can still fail.
             if (message instanceof LaunchedExecutor launched) pool.onStarted(launched.executorId());
             // Spark ignores the disconnection of an executor that has announced its own exit.

@@ -12,6 +12,8 @@ import org.apache.spark.scheduler.TaskSchedulerImpl;
 public final class MesoctlClusterManager implements ExternalClusterManager {
     /** spark-submit rejects an unknown URL unless it starts with "spark". */
     private static final String SCHEME = "spark+mesoctl://";
+    /** The pattern of the links to executor logs in Spark's UI. */
+    private static final String LOG_URL = "spark.ui.custom.executor.log.url";
     /** Outlasts a failover, and fits into the 30 seconds of Spark's shutdown hook. */
     private static final Duration REQUEST_TIMEOUT = Duration.ofSeconds(20);
 
@@ -40,7 +42,12 @@ public final class MesoctlClusterManager implements ExternalClusterManager {
         var masters = url.substring(SCHEME.length());
         var builder = Client.builder().timeout(REQUEST_TIMEOUT);
         if (!masters.isEmpty()) builder.masters(masters);
-        return new MesoctlBackend((TaskSchedulerImpl) scheduler, new Session(builder.connect(), job));
+        var session = new Session(builder.connect(), job);
+        // The backend reads this setting when it is constructed.
+        if (!context.conf().contains(LOG_URL)) {
+            context.conf().set(LOG_URL, session.findWebUi() + "/tasks/{{FRAMEWORK_ID}}/{{TASK_ID}}");
+        }
+        return new MesoctlBackend((TaskSchedulerImpl) scheduler, session);
     }
 
     @Override

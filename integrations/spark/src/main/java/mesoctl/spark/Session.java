@@ -2,6 +2,7 @@ package mesoctl.spark;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import com.fasterxml.jackson.databind.JsonNode;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.InputStreamReader;
@@ -9,6 +10,7 @@ import java.util.ArrayDeque;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.function.Consumer;
 import mesoctl.Client;
 import mesoctl.JsonObject;
@@ -28,10 +30,15 @@ final class Session implements ExecutorPool.Runs {
     private static final String LEASE = "60s";
     private static final int PAGE_SIZE = 500;
     private static final int STDERR_LINES = 100;
+    private static final int ORDINARY_PRIORITY = 50;
+    private static final int PREEMPTIBLE_PRIORITY = 10;
 
     private final Client client;
     private final ExecutorJob job;
     private Lease lease;
+    private boolean canAvoidHosts;
+    /** The priority of an ordinary run, or the highest below it that the role's limits have not refused. */
+    private int priority = ORDINARY_PRIORITY;
 
     Session(Client client, ExecutorJob job) {
         this.client = client;
@@ -42,13 +49,73 @@ final class Session implements ExecutorPool.Runs {
         return job.id();
     }
 
+    /** Returns whether the job is missing because its lease has expired, and not because a user has deleted it. */
+    static boolean isLeaseExpiry(MesoctlException error) {
+        return error.details().path("lease_expired").asBoolean();
+    }
+
+    /** Returns the URL of the leading master's web UI. */
+    String findWebUi() {
+        var address = call("GET_MASTER").at("/get_master/master_info/address");
+        var host = address.path(address.has("ip") ? "ip" : "hostname").asText();
+        var scheme = call("WHOAMI").at("/whoami/security").asText().equals("off") ? "http://" : "https://";
+        return scheme + (host.contains(":") ? "[" + host + "]" : host) + ":" + address.path("port") + "/ui";
+    }
+
+    private JsonNode call(String type) {
+        return client.call(new JsonObject().set("type", type).json());
+    }
+
     /** Creates the job before its secrets, so that the lease covers them from the start. */
     synchronized void open(Consumer<MesoctlException> onLost) {
         client.require("leases");
+        canAvoidHosts = client.api().getInfo().features().contains("avoid-hosts");
+        createJob();
+        renewAndSetSecrets(onLost);
+    }
+
+    /**
+     * Creates the job again after its lease has expired. The call can be repeated after an outage. Throws
+     * {@link IllegalStateException} if the cluster refuses the job.
+     */
+    synchronized void restore(Consumer<MesoctlException> onLost) {
+        try {
+            if (hasExpired()) {
+                LOG.warn(
+                        "The lease of job {} has expired, because the driver was suspended or could not reach the"
+                                + " masters for {}. Creating the job again; its executors are lost",
+                        id(),
+                        LEASE);
+                createJob();
+            }
+            renewAndSetSecrets(onLost);
+        } catch (MesoctlException.Conflict | MesoctlException.Denied | MesoctlException.Invalid e) {
+            throw new IllegalStateException(
+                    "the lease of job " + id() + " has expired, and the job cannot be created again: " + e.getMessage(),
+                    e);
+        }
+    }
+
+    private boolean hasExpired() {
+        try {
+            client.api().getJob(id());
+            return false;
+        } catch (MesoctlException.NotFound e) {
+            if (isLeaseExpiry(e)) return true;
+            throw e;
+        }
+    }
+
+    private void createJob() {
         client.apply(new ApplyRequest()
                 .documents(List.of(job.document()))
                 .lease(LEASE)
                 .allowMissingSecrets(true));
+    }
+
+    private void renewAndSetSecrets(Consumer<MesoctlException> onLost) {
+        if (lease != null) lease.close();
+        lease = null;
         lease = client.keepJobAlive(id(), onLost);
         var roles = List.of(client.api().getJob(id()).role());
         job.secrets().forEach((name, value) -> {
@@ -75,9 +142,31 @@ final class Session implements ExecutorPool.Runs {
     }
 
     @Override
-    public String submit(String executorId) {
-        return client.run(new SubmitRunRequest().job(id()).putEnv("SPARK_EXECUTOR_ID", executorId))
-                .id();
+    public String submit(String executorId, Set<String> avoidedHosts) {
+        var request = new SubmitRunRequest().job(id()).putEnv("SPARK_EXECUTOR_ID", executorId);
+        if (canAvoidHosts && !avoidedHosts.isEmpty()) request.avoidHosts(List.copyOf(avoidedHosts));
+        // The priority can also have been set by `mesoctl job priority`.
+        var definition = client.api().getJob(id()).json().path("definition");
+        boolean hasLowDefault = definition.path("preemptible").asBoolean() && !definition.has("priority");
+        return hasLowDefault
+                ? submitWithOrdinaryPriority(request)
+                : client.run(request).id();
+    }
+
+    /**
+     * The cluster lowers a default priority to the role's maximum, but refuses an explicit one. That maximum can come
+     * from a parent role whose limits the account cannot read, so it is found by counting down.
+     */
+    private String submitWithOrdinaryPriority(SubmitRunRequest request) {
+        for (; priority > PREEMPTIBLE_PRIORITY; priority--) {
+            try {
+                return client.run(request.priority(priority)).id();
+            } catch (MesoctlException.Invalid e) {
+                LOG.debug("A run with priority {} was refused: {}", priority, e.getMessage());
+            }
+        }
+        request.json().remove("priority");
+        return client.run(request).id();
     }
 
     @Override

@@ -83,6 +83,12 @@ class ExecutorJobTest {
         assertTrue(runCommand(Map.of("LIBPROCESS_IP", agentIp)).endsWith("--hostname\n" + expected + "\n"));
     }
 
+    @ParameterizedTest
+    @CsvSource({"TZ,UTC,C.UTF-8", "LANG,de_DE.ISO-8859-1,de_DE.ISO-8859-1"})
+    void setsALocaleUnlessTheTaskHasOne(String name, String value, String expected) throws IOException {
+        assertTrue(runCommand(Map.of(name, value)).startsWith(expected + "\n"));
+    }
+
     @Test
     void doesNotReuseAnIdAfterAPreemption() throws IOException {
         assertEquals("", runCommand(Map.of("MESOCTL_RUN_PREEMPTIONS", "1")));
@@ -96,10 +102,10 @@ class ExecutorJobTest {
         return job.document().json().at("/env/SPARK_HOME").asText();
     }
 
-    /** Runs the command with a {@code java} that prints its scratch directories and its arguments. */
+    /** Runs the command with a {@code java} that prints its locale, its scratch directories and its arguments. */
     private String runCommand(Map<String, String> variables) throws IOException {
         Files.createDirectory(sandbox.resolve("jars"));
-        var java = "java() { printf '%s\\n' \"$SPARK_LOCAL_DIRS\" \"$@\"; }\n";
+        var java = "java() { printf '%s\\n' \"$LANG\" \"$SPARK_LOCAL_DIRS\" \"$@\"; }\n";
         var builder = new ProcessBuilder("sh", "-c", java + ExecutorCommand.of(conf, "app")).redirectErrorStream(true);
         var env = builder.environment();
         env.keySet().retainAll(Set.of("PATH"));

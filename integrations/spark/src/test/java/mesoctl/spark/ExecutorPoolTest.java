@@ -7,6 +7,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -20,7 +21,9 @@ class ExecutorPoolTest {
     private final FakeRuns runs = new FakeRuns();
     private final Map<String, ExecutorExit> exits = new HashMap<>();
     private long nanos;
-    private final ExecutorPool pool = new ExecutorPool(runs, exits::put, () -> nanos);
+    private final Set<String> excluded = new HashSet<>();
+    private final AvoidedAgents agents = new AvoidedAgents(() -> excluded, () -> nanos);
+    private final ExecutorPool pool = new ExecutorPool(runs, agents, exits::put, () -> nanos);
 
     @Test
     void limitsPendingRuns() {
@@ -83,6 +86,79 @@ class ExecutorPoolTest {
     }
 
     @Test
+    void replacesStartingAndConnectedExecutorsOfAnUnreachableAgent() {
+        scale(2);
+        start("1");
+        runs.setState("1", "running", "agent-unreachable");
+        runs.setState("2", "starting", "agent-unreachable");
+        pool.reconcile();
+        assertEquals(Set.of("1", "2"), Set.copyOf(runs.stopped));
+        assertEquals(Set.of("1", "2", "3", "4"), runs.all.keySet());
+        assertFalse(exits.values().stream().anyMatch(ExecutorExit::isCausedByApp));
+    }
+
+    @Test
+    void countsExecutorsThatFailTogetherOnOneAgentOnceAndAvoidsThatAgentForAWhile() {
+        scale(3);
+        for (var id : List.of("1", "2", "3")) failOn(id, "bad");
+        assertEquals(Set.of("bad"), runs.avoided.get("6"));
+
+        start("4");
+        nanos += AvoidedAgents.FAILURE_TIMEOUT.toNanos();
+        pool.reconcile();
+        assertEquals(Set.of("5", "6"), Set.copyOf(runs.stopped));
+        assertEquals(Set.of(), runs.avoided.get("8"));
+    }
+
+    @Test
+    void retriesSlowlyAndNeverGivesUpWhileAnExecutorIsConnected() {
+        scale(2);
+        start("1");
+        failOn("2", "bad");
+        // An earlier release ignores the avoided hosts.
+        for (int id = 3; id < 9; id++) {
+            failOn(String.valueOf(id), "bad");
+            assertEquals(id, runs.all.size());
+            nanos += ExecutorPool.RETRY_DELAY.toNanos();
+            pool.reconcile();
+        }
+        end("1", "preempted");
+        assertEquals(10, runs.all.size());
+    }
+
+    @Test
+    void awaitsAStartingExecutorBeforeItGivesUp() {
+        scale(2);
+        runs.setState("1", "running", "running");
+        for (var id : List.of("2", "3", "4")) failOn(id, "bad" + id);
+        assertEquals(4, runs.all.size());
+        start("1");
+        assertEquals(Set.of("bad2", "bad3", "bad4"), runs.avoided.get("5"));
+    }
+
+    @Test
+    void triesAvoidedAgentsAndGivesUpIfNoOtherIsLeft() {
+        scale(1);
+        failOn("1", "only");
+        runs.setState("2", "waiting", "unplaced");
+        pool.reconcile();
+        assertEquals(Set.of(), runs.avoided.get("3"));
+        failOn("3", "only");
+        assertThrows(IllegalStateException.class, () -> failOn("4", "only"));
+    }
+
+    @Test
+    void avoidsTheAgentOfAnAddressWhileSparkExcludesIt() {
+        agents.onRegistered("127.0.0.2", "flaky");
+        excluded.addAll(Set.of("127.0.0.2", "unknown"));
+        scale(1);
+        assertEquals(Set.of("flaky"), runs.avoided.get("1"));
+        excluded.clear();
+        pool.reconcile();
+        assertEquals(Set.of(), runs.avoided.get("2"));
+    }
+
+    @Test
     void stopsARunWhoseSubmissionWasNotConfirmed() {
         runs.losesResponses = true;
         assertThrows(Outage.class, () -> scale(1));
@@ -122,12 +198,18 @@ class ExecutorPoolTest {
         pool.reconcile();
     }
 
+    private void failOn(String id, String host) {
+        runs.all.get(id).set("ended_at", "now").set("tasks", List.of(Map.of("cause", "exited", "host", host)));
+        pool.reconcile();
+    }
+
     @SuppressWarnings("serial")
     private static final class Outage extends RuntimeException {}
 
     /** Each run has the id of its executor, and stays active after a stop, as during a grace period. */
     private static final class FakeRuns implements ExecutorPool.Runs {
         final Map<String, Run> all = new HashMap<>();
+        final Map<String, Set<String>> avoided = new HashMap<>();
         final List<String> stopped = new ArrayList<>();
         boolean isDown;
         boolean losesResponses;
@@ -137,7 +219,8 @@ class ExecutorPoolTest {
         }
 
         @Override
-        public String submit(String id) {
+        public String submit(String id, Set<String> avoidedHosts) {
+            avoided.put(id, avoidedHosts);
             all.put(id, new Run());
             setState(id, "waiting", "queued");
             if (losesResponses) throw new Outage();
