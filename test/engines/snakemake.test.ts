@@ -1,9 +1,11 @@
 /** The recipe of integrations/snakemake, and the leases on which it and the other engines rely. */
 import { mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { execa } from 'execa';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { testIsolation } from '../harness/cluster.mjs';
 import { isLong } from '../harness/long.js';
+import { makeNvidiaTree, nvidiaLauncher } from '../harness/nvidia-tree.js';
 import { projectRoot } from '../harness/process.mjs';
 import { EngineCluster, MEMBER } from './engine-cluster.js';
 import { install } from './install-snakemake.js';
@@ -14,6 +16,14 @@ const SNAKEFILE = `
 rule square:
     output: "square-{n}"
     shell: "echo $(({wildcards.n} * {wildcards.n})) $MESOCTL_RUN_ID > {output}"
+rule train:
+    output: "model"
+    resources: gpu=1
+    shell: "python -c 'import snakemake' && echo $MARATHON_APP_RESOURCE_GPUS > {output}"
+rule report:
+    input: "model"
+    output: "report"
+    shell: "python -c 'import snakemake' && echo $(cat {input}) $MARATHON_APP_RESOURCE_GPUS > {output}"
 rule broken:
     output: "nothing"
     shell: "echo exit-$((3 + 4)) >&2; exit 7"
@@ -54,7 +64,8 @@ function start(file: string, args: readonly string[], cwd = cluster.sharedDir, m
 function snakemake(targets: readonly string[]) {
   const cwd = mkdtempSync(join(cluster.sharedDir, 'workflow-'));
   writeFileSync(join(cwd, 'Snakefile'), SNAKEFILE);
-  const command = `exec ${python} -m ${RECIPE} --seconds-between-status-checks 1 ${targets.join(' ')}`;
+  // As `activate` does, but with the path that tasks can read.
+  const command = `PATH=${dirname(python)}:$PATH; exec python -m ${RECIPE} --seconds-between-status-checks 1 ${targets.join(' ')}`;
   // A team's tasks cannot run as the user of this test.
   return { cwd, program: start('sh', ['-c', command], cwd, cluster.envOf('admin')) };
 }
@@ -124,3 +135,19 @@ it.each([
   const { all } = await start('mesoctl', `job run --lease ${flags} -- true`.split(' '));
   expect(all).toContain(message);
 });
+
+// The tests above rely on the size of the cluster, so this one is last.
+it('Snakemake runs rules with and without a GPU in the active virtual environment', async () => {
+  const nvidia = cluster.path('nvidia');
+  makeNvidiaTree(nvidia, 1, true);
+  const token = (await cluster.output('admin', 'token', 'create', '--join', 'agent')).trim();
+  const isolation = `${testIsolation() ?? 'auto'},cgroups/devices,gpu/nvidia`;
+  const launcher = ['env', `PATH=${nvidia}/usr/bin:${process.env.PATH}`, ...nvidiaLauncher(nvidia)];
+  cluster.network.add('gpu');
+  const args = ['--token', token, '--resources', 'cpus:2;mem:4096;disk:4096'];
+  await cluster.site.startAgent('gpu', args, cluster.envOf().MESOCTL_MASTER, { isolation, launcher });
+  const { cwd, program } = snakemake(['report']);
+  const { all, exitCode } = await program;
+  expect(exitCode, all).toBe(0);
+  expect(readFileSync(join(cwd, 'report'), 'utf8')).toBe('1 0\n');
+}, 600_000);

@@ -111,7 +111,13 @@ export class NamespacedCluster {
     this.masters.set(name, daemon);
   }
 
-  async startAgent(name: string, args: readonly string[], master = this.addresses): Promise<void> {
+  /** `launcher` is a command prefix that runs inside the host's network namespace. */
+  async startAgent(
+    name: string,
+    args: readonly string[],
+    master = this.addresses,
+    { launcher = [], ...options }: { readonly isolation?: string; readonly launcher?: readonly string[] } = {},
+  ): Promise<void> {
     const daemon = await startAgent({
       name,
       master,
@@ -119,8 +125,9 @@ export class NamespacedCluster {
       port: 5051,
       binPath: this.binPath,
       deadlineMs: START_MS,
-      launcher: this.network.launcherOf(name),
+      launcher: [...this.network.launcherOf(name), ...launcher],
       nodeArgs: this.#nodeArgs,
+      ...options,
       ...(!args.includes('--resources') && { resources: 'cpus:2;mem:1024;disk:1024' }),
       args,
     });
