@@ -31,7 +31,8 @@ async function poll(what: string, isDone: () => boolean | Promise<boolean>): Pro
 
 async function answers({ api }: ServicesBenchCluster, path: string): Promise<boolean> {
   const response = await fetch(`${api}/mesoctl/v1/${path}`).catch(() => undefined);
-  await response?.arrayBuffer();
+  const text = await response?.text().catch(() => '');
+  assert.notEqual(response?.status, 404, text);
   return response?.ok === true;
 }
 
@@ -53,7 +54,7 @@ async function takeOver(cluster: ServicesBenchCluster, count: number): Promise<[
   const startMs = performance.now();
   await poll('the scheduler answers', () => answers(cluster, 'queue'));
   const readyMs = performance.now();
-  assert(await answers(cluster, `jobs/${submissionId(count - 1)}`), 'the oldest job must be retained');
+  await poll('the oldest job is found', () => answers(cluster, `jobs/${submissionId(count - 1)}`));
   return [readyMs - startMs, performance.now() - readyMs];
 }
 

@@ -427,6 +427,7 @@ const SERVICES: readonly (readonly [name: string, detail?: Body | string])[] = [
   ['GET /mesoctl/v1/image-uses'],
   ['GET /mesoctl/v1/deletions'],
   ['GET /mesoctl/v1/search'],
+  ['GET /mesoctl/v1/archived-jobs'],
   ['GET /mesoctl/v1/defaults'],
   ['GET /mesoctl/v1/features'],
   ['GET /mesoctl/v1/features/used'],

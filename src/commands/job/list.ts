@@ -8,6 +8,7 @@ export default class JobList extends BaseCommand {
   static override summary = 'List jobs with their last and next run, failed jobs first.';
   static override examples = [
     'mesoctl job list',
+    'mesoctl job list --all --mine',
     'mesoctl job list --json | jq -r \'.[] | select(.last_run.state == "failed") | .id\'',
   ];
   static override helpExtras = {
@@ -18,6 +19,7 @@ export default class JobList extends BaseCommand {
   static override baseFlags = servicesFlags;
   static override flags = {
     ...showFlags,
+    all: Flags.boolean({ summary: 'also list the unnamed jobs that ended between 1 and 30 days ago' }),
     mine: Flags.boolean({ summary: 'list only the jobs that your account owns' }),
     columns: listFlags.columns,
     'no-header': listFlags['no-header'],

@@ -8,7 +8,7 @@ import { loadTaskInputFromFlags } from '../../cli/workloads/launch/request/task-
 export default class JobRun extends BaseCommand {
   static override summary = 'Run a job now, print its output, and exit with its status.';
   static override description = [
-    'Without NAME, the command runs in the current directory, and its job is deleted a day after the run. A new NAME',
+    'Without NAME, the command runs in the current directory, and its job is deleted 30 days after the run. A new NAME',
     'creates a job, which is retained until job delete. A run of an existing job inherits its settings, and the command',
     'and flags apply to this run only. The run continues after Ctrl-C, unless it has --lease, -i or -t.',
     'An array prints counts instead of output, and exits as its lowest failed index did.',

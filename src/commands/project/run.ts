@@ -9,7 +9,7 @@ export default class ProjectRun extends BaseCommand {
   static override description = [
     "The container has the service's deployed image, variables, secrets, files, scope and shared volumes, but not its",
     "ports, check or per-instance volumes. COMMAND is passed to the image's entrypoint, if it has one. Unless it is",
-    'detached, the run stops when this command exits. Its temporary job is deleted a day later.',
+    'detached, the run stops when this command exits. Its temporary job is deleted 30 days later.',
   ].join('\n');
   static override examples = [
     'mesoctl project run shop web -- flask report',

@@ -327,7 +327,9 @@ export const deleteVolumeQuerySchema = z.strictObject({
 
 export const runRequestSchema = z.strictObject({
   job: name.optional().describe('The name of a stored job. Excludes `document`.'),
-  document: document.optional().describe('A job to store and run. Without a name, it is deleted a day after the run.'),
+  document: document
+    .optional()
+    .describe('A job to store and run. Without a name, it is deleted within 30 days of the run.'),
   service: name
     .optional()
     .describe('`PROJECT/SERVICE`: runs `args` in a temporary job with that definition. Excludes `job` and `document`.'),

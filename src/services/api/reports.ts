@@ -176,8 +176,7 @@ export type EvacuatedTask = {
   readonly shortfall?: { readonly ready: number; readonly wanted: number } | undefined;
   /** Set for an instance that stops and moves with its network volumes, and for such a volume without an instance. */
   readonly networkMove?: 'instance' | 'volume' | undefined;
-} & /** `run` is undefined if the caller may not see it, and before 0.5.0. */
-(
+} /** `run` is undefined if the caller may not see it, and before 0.5.0. */ & (
   | { readonly state: 'job'; readonly run?: EvacuatedRun | undefined }
   /** The action `move` stops a member instead of replacing it, but no member of the agent while one has a `missingMember`. */
   | { readonly state: 'movable'; readonly isMember?: true | undefined; readonly missingMember?: string | undefined }
@@ -222,6 +221,20 @@ export interface JobReport extends Job {
   readonly failedStage?: { readonly jobId: string; readonly message: string } | undefined;
   /** The secret for which a run is waiting. */
   readonly awaitedSecret?: UnavailableSecret | undefined;
+}
+
+export type ArchivedJobsQuery = {
+  /** Selects among the caller's own jobs. */
+  readonly label?: string;
+  /** Omits the selected jobs that had ended before the last one to end was submitted. */
+  readonly latest?: 'true';
+  /** The `next` of the previous page. */
+  readonly after?: string;
+};
+
+export interface ArchivedJobsPage {
+  readonly items: readonly JobReport[];
+  readonly next?: string | undefined;
 }
 
 export interface RunReport extends Run {

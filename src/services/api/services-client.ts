@@ -23,6 +23,8 @@ import type {
   AppHistory,
   AppListPage,
   AppReport,
+  ArchivedJobsPage,
+  ArchivedJobsQuery,
   ClusterImageUse,
   EvacuationAction,
   EvacuationReport,
@@ -403,6 +405,12 @@ export class ServicesClient {
       readonly jobs: readonly JobReport[];
     };
     return withJobVerdicts(jobs);
+  }
+
+  /** Returns a page of archived jobs. Releases before 0.5.0 have none. */
+  async archivedJobs(query: ArchivedJobsQuery, signal: AbortSignal): Promise<ArchivedJobsPage> {
+    const page = await this.#requestOptional(`/mesoctl/v1/archived-jobs?${new URLSearchParams(query)}`, signal);
+    return (page as ArchivedJobsPage | undefined) ?? { items: [] };
   }
 
   /** Returns undefined if the job does not exist. */

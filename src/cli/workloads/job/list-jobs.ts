@@ -5,10 +5,13 @@ import { compareJobs, ownerOfJob } from '../../../views/fields/services/job.js';
 import { JOB_COLUMNS, type ListedJob, toListedJob } from '../../../views/fields/services/service-fields.js';
 import { printList, type ServicesListFlags } from '../../shared/list/print-services-list.js';
 import { withinTimeout } from '../../shared/sessions/session.js';
+import { fetchArchivedJobs } from './archived-jobs.js';
 import { jobToJson } from './job-json.js';
 import { fetchOwnerFilter } from './own-account.js';
 
-export function listJobs(flags: ServicesListFlags & { readonly mine?: boolean }): Promise<void> {
+export function listJobs(
+  flags: ServicesListFlags & { readonly all?: boolean; readonly mine?: boolean },
+): Promise<void> {
   return printList<ListedJob & { readonly report: JobReport }>(
     {
       columns: JOB_COLUMNS,
@@ -17,7 +20,10 @@ export function listJobs(flags: ServicesListFlags & { readonly mine?: boolean })
         const { cluster, services } = session;
         const isSelected = await fetchOwnerFilter(flags, session);
         const reports = await withinTimeout(cluster.timeoutMs, 'the list of jobs', (signal) => services.jobs(signal));
-        return reports
+        // A job can move into the archive between the requests.
+        const ids = new Set(reports.map(({ spec }) => spec.id));
+        const archived = flags.all ? (await fetchArchivedJobs(session)).filter(({ spec }) => !ids.has(spec.id)) : [];
+        return [...reports, ...archived]
           .filter((report) => isSelected(ownerOfJob(report)))
           .sort(compareJobs)
           .map((report) => ({ ...toListedJob(report, undefined), report }));

@@ -5,10 +5,16 @@ import { workloadName } from '../../../base/text/format.js';
 import type { JobReport } from '../../../services/api/reports.js';
 import { jobIdOfName } from '../../../services/spec/app-id.js';
 import { isRunActive } from '../../../views/fields/services/job.js';
-import { deletedNameError, firstSegmentOf, type NameUse } from '../../../views/operations/deleted-names.js';
-import { labelOfJob } from '../../../wire/job-label.js';
+import {
+  deletedNameError,
+  firstSegmentOf,
+  type NameUse,
+  NON_DESTRUCTIVE,
+} from '../../../views/operations/deleted-names.js';
+import { isJobLabel, labelOfJob } from '../../../wire/job-label.js';
 import { type ServicesSession, send } from '../../shared/sessions/services-session.js';
 import { withinTimeout } from '../../shared/sessions/session.js';
+import { fetchArchivedJobs } from './archived-jobs.js';
 import { findJob, findRun, matchRuns, parseJobRunReference } from './job-name.js';
 import { type Jobs, printOtherRuns, selectConcurrentJobs } from './labelled-runs.js';
 
@@ -26,7 +32,7 @@ export interface ResolvedJobs {
  * Throws NOT_FOUND, AMBIGUOUS or BAD_INPUT.
  */
 export async function resolveJobs(reference: string, session: ServicesSession, use: NameUse): Promise<ResolvedJobs> {
-  const found = await matchJobs(reference, session);
+  const found = await matchJobs(reference, session, use);
   if (use.isDestructive) await refuseDeletedName(reference, found, session);
   return found;
 }
@@ -36,8 +42,14 @@ export async function resolveJobs(reference: string, session: ServicesSession, u
  * before its newest run was submitted, and fetches each of the others with all its runs.
  */
 export async function resolveConcurrentJobs(reference: string, session: ServicesSession): Promise<ResolvedJobs> {
-  const { jobs, run } = await matchJobs(reference, session);
-  const [newest, ...older] = selectConcurrentJobs(jobs);
+  const { jobs, run } = await matchJobs(reference, session, NON_DESTRUCTIVE);
+  // The runs of a label that were submitted together can end, and so be archived, on different days.
+  const mayLackJobs = selectByLabel(jobs, reference).length > 0 && jobs[0].isArchived !== true;
+  const archived = mayLackJobs ? await fetchArchivedJobs(session, { label: reference, latest: 'true' }) : [];
+  // A job can move into the archive between the requests.
+  const ids = new Set(jobs.map(({ spec }) => spec.id));
+  const all: [JobReport, ...JobReport[]] = [...jobs, ...archived.filter(({ spec }) => !ids.has(spec.id))];
+  const [newest, ...older] = selectConcurrentJobs(all.sort(compareSubmissions));
   const reports: [JobReport, ...JobReport[]] = [await fetchJob(newest.spec.id, session)];
   for (const { spec } of older) reports.push(await fetchJob(spec.id, session));
   return { jobs: reports, run };
@@ -65,9 +77,18 @@ async function refuseDeletedName(reference: string, { jobs: [job], run }: Resolv
   throw deletedNameError({ noun: 'job', reference, deleted: what, at, near });
 }
 
-async function matchJobs(reference: string, session: ServicesSession): Promise<ResolvedJobs> {
+async function matchJobs(reference: string, session: ServicesSession, use: NameUse): Promise<ResolvedJobs> {
   const found = await findJobs(reference, session);
   if (found !== undefined) return found;
+  const archived = await findArchivedJobs(reference, session);
+  if (archived !== undefined && !use.isDestructive) return archived;
+  // Otherwise a repeated command would go on to the earlier jobs of the label.
+  if (archived !== undefined)
+    throw new MesoError(
+      'NOT_FOUND',
+      `job "${reference}" not found: your runs with that label ended more than a day ago. Use the job's name, such as ${archived.jobs[0].spec.id}`,
+      { suggestions: ['mesoctl job list --all --mine'] },
+    );
   // The list of all jobs can be large, and only the suggestion of a similar name needs it.
   const candidates = await fetchJobsNamed([], session);
   const { job, run } = parseJobRunReference(reference.replace(/^\//, ''), []);
@@ -88,6 +109,15 @@ export async function findJobs(reference: string, session: ServicesSession): Pro
   const ids = known.map(({ spec }) => spec.id);
   const { job, run } = parseJobRunReference(target, ids);
   return ids.includes(jobIdOfName(job)) ? { jobs: [findJob(known, job)], run } : undefined;
+}
+
+/** Resolves LABEL or LABEL/RUN among the caller's archived jobs. */
+async function findArchivedJobs(reference: string, session: ServicesSession): Promise<ResolvedJobs | undefined> {
+  const [label = '', run, ...rest] = reference.split('/');
+  if (!isJobLabel(label) || rest.length > 0) return undefined;
+  if (run !== undefined) return findLabelledRun(await fetchArchivedJobs(session, { label }), run, session);
+  const [newest, ...older] = selectByLabel(await fetchArchivedJobs(session, { label, latest: 'true' }), label);
+  return newest && { jobs: [newest, ...older], run };
 }
 
 /** Throws NOT_FOUND if only other accounts use the label. Lists show it, so the error gives the names of their jobs. */
@@ -112,7 +142,7 @@ export async function resolveWholeJobs(
   session: ServicesSession,
   use: NameUse,
 ): Promise<ResolvedJobs['jobs']> {
-  const found = await matchJobs(name, session);
+  const found = await matchJobs(name, session, use);
   if (found.run !== undefined) return [findJob(await fetchJobsNamed([], session), name)];
   if (use.isDestructive) await refuseDeletedName(name, found, session);
   return found.jobs;
@@ -154,6 +184,11 @@ export async function fetchJob(id: string, { cluster, services }: ServicesSessio
   return report;
 }
 
+/** False only for an archived job with a single run, so that thousands of those are not fetched one by one. */
+function hasEarlierRuns({ isArchived, runs: [last] }: JobReport): boolean {
+  return isArchived !== true || (last?.totals?.succeeded ?? 0) + (last?.totals?.failed ?? 0) !== 1;
+}
+
 async function findLabelledRun(
   jobs: readonly JobReport[],
   run: string,
@@ -163,7 +198,8 @@ async function findLabelledRun(
   const matches = jobs.filter(hasRun);
   // A list omits the earlier runs of a job that was retried.
   if (matches.length === 0)
-    for (const { spec } of jobs) matches.push(...[await fetchJob(spec.id, session)].filter(hasRun));
+    for (const { spec } of jobs.filter(hasEarlierRuns))
+      matches.push(...[await fetchJob(spec.id, session)].filter(hasRun));
   const [job] = matches;
   if (matches.length <= 1) return job && { jobs: [job], run };
   throw new MesoError('AMBIGUOUS', `runs of ${matches.length} jobs match "${run}"`, {

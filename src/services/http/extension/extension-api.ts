@@ -23,6 +23,7 @@ import { updateApps } from '../marathon/app-changes.js';
 import { matchRoute, type RouteTable } from '../match-route.js';
 import { appNotFoundReply, ErrorReply, isErrorReply, jsonReply, type Reply } from '../reply.js';
 import { listApps, showApp, showHistory } from './apps.js';
+import { listArchivedJobs } from './archived-jobs.js';
 import { startBackupRead } from './backup-reads.js';
 import { listDeletions } from './deletions.js';
 import { controlEvacuation, showEvacuation } from './evacuations.js';
@@ -107,6 +108,7 @@ export const EXTENSION_ROUTES: RouteTable<RouteHandler> = [
   [/^features$/, { get: () => jsonReply({ features: supportedDefinitionFeatures() }) }],
   [/^features\/used$/, { get: listUsedFeatures }],
   [/^queue$/, { get: listQueue }],
+  [/^archived-jobs$/, { get: listArchivedJobs }],
   [/^jobs$/, { get: listJobs }],
   [/^jobs\/([^/]+)$/, { get: showJob, put: (request, id) => putJob(request, id) }],
   [/^jobs\/([^/]+)\/runs$/, { post: startRun }],

@@ -1,7 +1,7 @@
 /** Tests the ownership of submitted jobs, the resolution of their labels, and the lists of runs. */
 import { expect, it } from 'vitest';
 import type { ServicesSession } from '../../../../src/cli/shared/sessions/services-session.js';
-import { resolveJobs, resolveWholeJobs } from '../../../../src/cli/workloads/job/resolve-job.js';
+import { resolveConcurrentJobs, resolveJobs, resolveWholeJobs } from '../../../../src/cli/workloads/job/resolve-job.js';
 import { emptyLoad } from '../../../../src/wire/usage.js';
 import { ROLE } from '../../../sim/services/reserving-cluster.js';
 import { startNativePort } from './native-fixture.js';
@@ -17,7 +17,9 @@ async function startLab() {
     const jobs = async (_: AbortSignal, names: readonly string[]) =>
       (await v1(account, 'GET', `jobs?${names.map((name) => `name=${name}`).join('&')}`)).jobs;
     const job = (id: string) => v1(account, 'GET', `jobs/${id}`);
-    return { cluster: { timeoutMs: 60_000 }, services: { job, jobs } } as unknown as ServicesSession;
+    const archivedJobs = (query: Record<string, string>) =>
+      v1(account, 'GET', `archived-jobs?${new URLSearchParams(query)}`);
+    return { cluster: { timeoutMs: 60_000 }, services: { archivedJobs, job, jobs } } as unknown as ServicesSession;
   };
   const submit = async (account: string, label: string, more: object = {}) => {
     const document = { ...JOB, labels: { 'mesoctl.name': label }, ...more };
@@ -44,6 +46,35 @@ it("resolves a label to the caller's own jobs, newest first, before a job of tha
   await expect(resolve('amy', 'test')).rejects.toMatchObject({ code: 'NOT_FOUND' });
   expect((await v1('amy', 'GET', 'jobs?name=train')).jobs).toHaveLength(2);
   expect((await v1('bob', 'GET', `jobs?name=train&name=${amys.job}`)).jobs).toEqual([]);
+});
+
+it('resolves a label to archived jobs last, and never for a destructive command', async () => {
+  const { apply, converge, report, resolve, sessionOf, submit, v1, world } = await startLab();
+  const finish = (run: string, hours: number) => {
+    converge();
+    report('TASK_FAILED', run);
+    world.aheadMs += hours * 3_600_000;
+    world.post({ kind: 'tick' });
+    world.settle();
+  };
+  const old = await submit('ann', 'sweep');
+  finish(old.run, 48);
+  const [short, long] = [await submit('ann', 'sweep'), await submit('ann', 'sweep')];
+  finish(short.run, 30);
+  finish(long.run, 1);
+  expect(await resolve('ann', 'sweep')).toEqual([long.job]);
+  const { jobs } = await resolveConcurrentJobs('sweep', sessionOf('ann'));
+  expect(jobs.map(({ spec }) => spec.id)).toEqual([long.job, short.job]);
+
+  finish(long.run, 64);
+  expect(await resolve('ann', 'sweep')).toEqual([long.job, short.job]);
+  expect(await resolve('ann', `sweep/${old.run.slice(-6)}`)).toEqual([old.job]);
+  await expect(resolve('amy', 'sweep')).rejects.toMatchObject({ code: 'NOT_FOUND' });
+  await expect(resolveJobs('sweep', sessionOf('ann'), { isDestructive: true })).rejects.toThrow(`such as ${long.job}`);
+  const countFor = async (account: string) => (await v1(account, 'GET', 'archived-jobs')).items.length;
+  expect([await countFor('amy'), await countFor('bob')]).toEqual([3, 0]);
+  await apply([{ ...JOB, name: 'sweep' }]);
+  expect(await resolve('ann', 'sweep')).toEqual(['sweep']);
 });
 
 it("names the jobs behind a colleague's label, but not those of another team", async () => {

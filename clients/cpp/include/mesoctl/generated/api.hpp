@@ -2206,7 +2206,7 @@ struct SubmitRunRequestAfter {
 struct SubmitRunRequest {
   /// The name of a stored job. Excludes `document`.
   std::optional<std::string> job{};
-  /// A job to store and run. Without a name, it is deleted a day after the run.
+  /// A job to store and run. Without a name, it is deleted within 30 days of the run.
   Box<AnyDocument> document{};
   /// Refuses the change unless each object has this version. With null, none may exist yet.
   Box<std::variant<std::string, std::nullptr_t>> if_version{};

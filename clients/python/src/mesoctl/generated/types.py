@@ -1606,7 +1606,7 @@ class SubmitRunRequest(TypedDict):
     job: NotRequired[str]
     """The name of a stored job. Excludes `document`."""
     document: NotRequired[AnyDocument]
-    """A job to store and run. Without a name, it is deleted a day after the run."""
+    """A job to store and run. Without a name, it is deleted within 30 days of the run."""
     service: NotRequired[str]
     """`PROJECT/SERVICE`: runs `args` in a temporary job with that definition. Excludes `job` and `document`."""
     entrypoint: NotRequired[str]

@@ -3185,9 +3185,9 @@ public final class Types {
     public String job() { return readField("job", STRING); }
     /** The name of a stored job. Excludes <code>document</code>. */
     public SubmitRunRequest job(String value) { set("job", value); return this; }
-    /** A job to store and run. Without a name, it is deleted a day after the run. */
+    /** A job to store and run. Without a name, it is deleted within 30 days of the run. */
     public AnyDocument document() { return readField("document", objectOf(AnyDocument::of)); }
-    /** A job to store and run. Without a name, it is deleted a day after the run. */
+    /** A job to store and run. Without a name, it is deleted within 30 days of the run. */
     public SubmitRunRequest document(AnyDocument value) { set("document", value); return this; }
     /** <code>PROJECT/SERVICE</code>: runs <code>args</code> in a temporary job with that definition. Excludes <code>job</code> and <code>document</code>. */
     public String service() { return readField("service", STRING); }
