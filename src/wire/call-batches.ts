@@ -1,7 +1,8 @@
 /**
  * Extends ACKNOWLEDGE and ACCEPT to carry several messages. An HTTP request costs more than an acknowledgement
  * (docs/reference/extension-api.md#acknowledgement-batches), and the launches of a gang must arrive together
- * (docs/reference/protocol.md#accept-batches). The extra fields are declared here, so that the v1 schema stays identical to Mesos's.
+ * (docs/reference/protocol.md#accept-batches). KILL can carry its cause.
+ * The extra fields are declared here, so that the v1 schema stays identical to Mesos's.
  */
 import { encodeProtobuf } from './codec.js';
 import * as scheduler from './gen/scheduler.js';
@@ -21,10 +22,13 @@ const MAX_ACCEPT_BATCH_BYTES = 15 * 1024 * 1024;
 
 const ACKNOWLEDGEMENTS_FIELD = 100;
 const ACCEPTS_FIELD = 101;
+const KILL_CAUSE_FIELD = 102;
 
 export interface ExtendedCall extends scheduler.Call {
   more_acknowledgements?: scheduler.Call_Acknowledge[] | undefined;
   more_accepts?: scheduler.Call_Accept[] | undefined;
+  /** For the KILL of a job's task, the text of `KillCause` in link.proto. */
+  kill_cause?: string | undefined;
 }
 
 const { fullName, unrolled } = scheduler.Call;
@@ -41,11 +45,13 @@ export const ExtendedCall = messageType<ExtendedCall>(
       message: scheduler.Call_Acknowledge,
     },
     { no: ACCEPTS_FIELD, name: 'more_accepts', label: 'repeated', kind: 'message', message: scheduler.Call_Accept },
+    { no: KILL_CAUSE_FIELD, name: 'kill_cause', label: 'optional', kind: 'scalar', scalar: 'string' },
   ],
   unrolled && {
     // Override only `write`. The generated reader already looks up unknown tags in the field table.
     ...unrolled,
     write(writer, call, byNumber, unset) {
+      if (call.kill_cause !== undefined) byNumber[KILL_CAUSE_FIELD](writer, call.kill_cause);
       if (call.more_accepts !== undefined) byNumber[ACCEPTS_FIELD](writer, call.more_accepts);
       if (call.more_acknowledgements !== undefined)
         byNumber[ACKNOWLEDGEMENTS_FIELD](writer, call.more_acknowledgements);

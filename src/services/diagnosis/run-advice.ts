@@ -3,7 +3,7 @@
 import { sh } from '../../base/text/shell-word.js';
 import { describeFeatureRemedy } from '../../wire/agent-features.js';
 import { forcedKillText, suggestFailureRemedy } from '../api/messages/failure-remedy.js';
-import { adviseOnQuota } from '../api/messages/queue-messages.js';
+import { adviseOnQuota, RESOURCES } from '../api/messages/queue-messages.js';
 import { hasLog, isRunFinished, type Run, usesJobCommand } from '../records/jobs.js';
 import type { QueuedRun } from '../records/queues.js';
 import { jobIdFromRunId, runIdFromTaskId, scheduledRunId } from '../records/run-id.js';
@@ -28,7 +28,7 @@ export function adviseOnRun(run: Run, queued: QueuedRun | undefined, reference =
   if (isRunFinished(run)) return state === 'succeeded' ? undefined : adviseOnOutcome(run, reference);
   // During a retry backoff, advise on the last attempt's failure instead of on the queue.
   if (queued !== undefined && queued.reason.type !== 'backoff')
-    return adviseOnQueue(queued, run.spec.run.preemptible === true);
+    return adviseOnHold(run) ?? withGuarantee(adviseOnQueue(queued, run.spec.run.preemptible === true), queued);
   const show = sh`mesoctl job show ${jobId}`;
   if (state === 'waiting') return { text: suggestSetting(run) ?? 'Wait.', commands: [show] };
   return { text: 'Wait.', commands: [members === undefined ? sh`mesoctl job logs -f ${jobId}` : show] };
@@ -45,6 +45,25 @@ export function adviseOnEarlierFailure(run: Run): { text: string; commands: stri
       sh`mesoctl why job ${run.jobId}`,
       sh`mesoctl job ${hasLog(run) && !run.isAgentLost ? 'logs' : 'show'} ${run.id}`,
     ],
+  };
+}
+
+/** Returns undefined unless an administrator holds the run of another account, which cannot resume it. */
+function adviseOnHold({ account, hold, id }: Run): Advice | undefined {
+  if (hold?.isAdmin !== true || hold.account === undefined || hold.account === account) return undefined;
+  const resume = sh`mesoctl job resume ${id}`;
+  return { text: `Only an administrator may resume it. Ask ${hold.account} to run "${resume}".`, commands: [] };
+}
+
+function withGuarantee(advice: Advice, { lacksGuarantee, needs, role }: QueuedRun): Advice {
+  if (lacksGuarantee !== true) return advice;
+  const tasks = needs.isGang ? needs.count : 1;
+  const amounts = RESOURCES.flatMap((name) =>
+    needs[name] > 0 ? `${name}=${Number((needs[name] * tasks).toFixed(3))}` : [],
+  );
+  return {
+    text: `${advice.text} Preemptible runs of other roles hold resources, and yield them only to a guarantee. Ask an administrator for one that covers the role's work.`,
+    commands: [...(advice.commands ?? []), sh`mesoctl quota set ${role} --guarantee ${amounts.join()}`],
   };
 }
 
@@ -131,6 +150,12 @@ function adviseOnOutcome(run: Run, reference: string): Advice {
       commands: [retry],
     };
   if (run.cause === 'drain') return { text: suggestSetting(run) ?? '', commands: [retry] };
+  const { stoppedBy } = run;
+  if (stoppedBy !== undefined || (state === 'stopped' && failedIndex === undefined && hasLog(run))) {
+    const isOwn = stoppedBy === undefined || stoppedBy === run.account;
+    const text = isOwn ? 'Retry it if it is still needed.' : `Ask ${stoppedBy} for the reason before you retry it.`;
+    return { text: [text, suggestSetting(run)].filter(Boolean).join(' '), commands: [retry] };
+  }
   if (failedIndex !== undefined) {
     const noun = spec.run.nodes === undefined ? 'index' : 'rank';
     return {

@@ -81,8 +81,11 @@ function judgeOutcome({
   message,
   startedAt,
   state,
+  stoppedBy,
 }: RunFacts): readonly [VerdictCode, string] {
-  const [code, phrase] = OUTCOMES[state] ?? ['run-failed', state];
+  const [code, outcome] = OUTCOMES[state] ?? ['run-failed', state];
+  const by = state === 'stopped' ? ` by ${stoppedBy}` : ` because a task was stopped by ${stoppedBy}`;
+  const phrase = stoppedBy === undefined || code === 'completed' ? outcome : outcome + by;
   const text = `${phrase}${message && code !== 'completed' ? `: ${simplifyFailureMessage(message)}` : '.'}`;
   if (code !== 'run-failed') return [code, text];
   if (isImageUnavailable === true) return ['image-unavailable', text];

@@ -17,7 +17,7 @@ import { jobIdInChange, specsInChanges } from '../core/protocol/job-change.js';
 import type { JobSchedulerContext } from '../core/protocol/job-hooks.js';
 import type { JobChange, JobChangeResult } from '../core/protocol/job-protocol.js';
 import { isBackupJob, isBackupReadJob } from '../core/state/backup-jobs.js';
-import { authorOf, isRunFinished, type Job, type Run } from '../records/jobs.js';
+import { authorOf, isRunFinished, isStopping, type Job, type Run } from '../records/jobs.js';
 import { manualRunId } from '../records/run-id.js';
 import { isDeepEqual } from '../spec/configuration.js';
 import { selectPins } from '../spec/image-digests.js';
@@ -369,7 +369,7 @@ function deleteJob(
       `cannot delete job "${spec.id}": it has ${live.length === 1 ? 'an active run' : `${live.length} active runs`}`,
     );
   for (const run of live) {
-    tracker.drop(run, host);
+    tracker.drop(run, host, account);
     dependencies.runEnded({ ...run, state: 'stopped' });
   }
   dependencies.jobChanged(spec.id, spec, undefined);
@@ -516,16 +516,22 @@ function findExceededTeamQueue(table: JobTable, role: string, teams: Teams): str
 
 function stopRun(
   { spec }: Job,
-  { indexes, runId }: StopRun,
+  { account, indexes, runId }: StopRun,
   { table, host, tracker }: JobRequestContext,
 ): JobChangeResult {
   const run = table.liveOf(spec.id).get(runId);
   if (run !== undefined && indexes !== undefined) {
     const selected = selectIndexesToStop(run, table.members, indexes);
     if (typeof selected === 'string') return refuse(422, selected);
-    tracker.stopMembers(selected.run, selected.live, host);
-  } else if (run !== undefined) tracker.stop(run, host);
+    tracker.stopMembers(selected.run, selected.live, host, account);
+  } else if (run !== undefined) tracker.stop(run, host, account);
   else if (!table.runsOf(spec.id).some(({ id }) => id === runId)) return unknownRun(spec, runId);
+  // Programs stop their own runs by the thousand, which would flood the history.
+  if (run !== undefined && !isStopping(run) && account !== run.account) {
+    const text = `${indexes === undefined ? 'run' : 'indexes of run'} ${runId} stopped by ${account ?? 'an operator'}`;
+    const change = { at: host.now.unixMs, spec: run.spec, text, author: account, isKill: true };
+    host.push({ type: 'afterPersist', kind: 'record-change', change });
+  }
   return { type: 'done' };
 }
 

@@ -109,11 +109,12 @@ function concludeArray(run: Run, set: MemberSet, at: number): Run {
   const lowest = set.findLowestFailed();
   if (lowest === undefined) return finishRun(run, 'stopped', at);
   const { cause, exitStatus, index, isAgentLost, state } = lowest;
+  const { stoppedBy } = run.ending === 'stopped' ? run : lowest;
   const isCutShort = run.ending === undefined && mustStopMembers(run, set) && failed + succeeded < total;
   const summary = `${failed} of ${total} indexes failed${isCutShort ? ', so the others were stopped' : ''}`;
   const message = `${summary}; index ${index}: ${lowest.message ?? state}`;
   return finishRun(
-    { ...run, failedIndex: index, exitStatus, cause, message, isAgentLost },
+    { ...run, failedIndex: index, exitStatus, cause, message, isAgentLost, stoppedBy },
     run.ending === 'stopped' ? run.ending : state,
     at,
   );
@@ -151,7 +152,7 @@ function concludeGang(run: Run, set: MemberSet, at: number): Run {
     set.ended.get(run.failedIndex ?? -1) ??
     members.find(({ state }) => state !== 'succeeded') ??
     assertPresent(set.ended.get(0), 'a gang must have rank 0');
-  const { cause, exitStatus, index, killedAfterGraceSeconds, place, state, taskId } = decisive;
+  const { cause, exitStatus, index, killedAfterGraceSeconds, place, state, stoppedBy, taskId } = decisive;
   const taskEnd = assertPresent(decisive.taskEnd, 'an ended gang member must have the end of its task');
   const message = state === 'succeeded' ? decisive.message : `rank ${index}: ${decisive.message ?? taskEnd.state}`;
   const isSeen = !mayRepeat || decisive.isSeen;
@@ -160,7 +161,7 @@ function concludeGang(run: Run, set: MemberSet, at: number): Run {
   const failedIndex = run.failedIndex === undefined ? undefined : index;
   const counted = isExcused && ending === undefined ? withoutAttemptStart(run) : run;
   const asSingle = { ...counted, place, taskId, isSeen, ending, failedIndex, message };
-  return endTask(asSingle, { ...taskEnd, isExcused }, at, { exitStatus, cause, killedAfterGraceSeconds });
+  return endTask(asSingle, { ...taskEnd, isExcused }, at, { exitStatus, cause, killedAfterGraceSeconds, stoppedBy });
 }
 
 function withoutAttemptStart(run: Run): Run {

@@ -14,15 +14,15 @@ const MAX_MESSAGES = 50;
 const MAX_MESSAGE_CHARS = 200;
 
 type Agent = Pick<RunMember, 'agentId' | 'host'>;
-type Result = Pick<RunMember, 'state' | 'exitStatus' | 'cause' | 'endCause' | 'message' | 'isAgentLost'>;
+type Result = Pick<RunMember, 'state' | 'exitStatus' | 'cause' | 'endCause' | 'message' | 'isAgentLost' | 'stoppedBy'>;
 /** `agent` and `result` are positions in the page's lists of distinct values. */
 type Row = [index: number, agent: number, result: number, task: number, attempt: number, preemptions: number];
 
 export function toRunMember(member: Run): RunMember {
   const { attempt, cause, exitStatus, index = 0, isAgentLost, message, place, preemptions, state, taskId } = member;
   const { agentId, host } = place ?? {};
-  const { endCause, isDownloading } = member;
-  const result = { state, exitStatus, cause, endCause, message, isAgentLost, isDownloading };
+  const { endCause, isDownloading, stoppedBy } = member;
+  const result = { state, exitStatus, cause, endCause, message, isAgentLost, isDownloading, stoppedBy };
   return { index, attempt, taskId, agentId, host, containerId: member.containerId, preemptions, ...result };
 }
 
@@ -39,7 +39,8 @@ export function encodeOutcomePage(runId: string, number: number, members: readon
     const { agentId, attempt, cause, exitStatus, host, index, isAgentLost, preemptions = 0, state, taskId } = member;
     counts[outcomeOf(state)]++;
     const message = results.size < MAX_MESSAGES ? member.message?.slice(0, MAX_MESSAGE_CHARS) : undefined;
-    const result = intern(results, { state, exitStatus, cause, endCause: member.endCause, message, isAgentLost });
+    const { endCause, stoppedBy } = member;
+    const result = intern(results, { state, exitStatus, cause, endCause, message, isAgentLost, stoppedBy });
     return [index, intern(agents, { agentId, host }), result, taskNumberOf(taskId), attempt, preemptions];
   });
   const text = `[[${[...agents.keys()].join()}],[${[...results.keys()].join()}],${JSON.stringify(rows)}]`;

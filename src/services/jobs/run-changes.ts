@@ -60,7 +60,7 @@ export function changeRun(change: RunChange, context: RunChangeContext): JobChan
   const now = host.now.unixMs;
   if (change.action === 'set') return setTimeLimit(run, change, context);
   if (change.action === 'throttle') tracker.redefine(withMaxActive(run, change.maxActive), host);
-  else if (change.action === 'requeue') tracker.requeue(run, host);
+  else if (change.action === 'requeue') tracker.requeue(run, host, account);
   else if (change.action === 'resume') tracker.put(releaseRun(run, now), host);
   else if (run.hold?.isAdmin !== true)
     tracker.put({ ...run, hold: { since: run.hold?.since ?? now, account, isAdmin } }, host);

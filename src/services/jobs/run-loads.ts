@@ -1,5 +1,7 @@
 /** Tracks the placed runs and members of each agent, and when the planner can expect their resources to be free. */
 
+import { addToCount } from '../../base/group-by.js';
+import { topLevelRole } from '../../wire/validation/roles.js';
 import type { RunFilter } from '../core/protocol/job-hooks.js';
 import type { Use } from '../placement/backfill/timeline.js';
 import { resourceProfileOf } from '../placement/resource-profile.js';
@@ -15,12 +17,15 @@ const OVERDUE_MS = 1_000;
 export class RunLoads {
   readonly #agentOf = new Map<string, string>();
   readonly #byAgent = new Map<string, Map<string, Run>>();
+  /** The number of preemptible units of each top-level role that has any. */
+  readonly #preemptible = new Map<string, number>();
 
   /** Records a change of a single run or a member. */
   track(unit: Run): void {
     const { id, place, state } = unit;
     const agentId = state === 'starting' || state === 'running' ? place?.agentId : undefined;
     const before = this.#agentOf.get(id);
+    this.#countPreemptible(this.#byAgent.get(before ?? '')?.get(id), -1);
     if (before !== undefined && before !== agentId) {
       this.#agentOf.delete(id);
       this.#byAgent.get(before)?.delete(id);
@@ -29,6 +34,16 @@ export class RunLoads {
     if (agentId === undefined) return;
     this.#agentOf.set(id, agentId);
     this.#byAgent.set(agentId, (this.#byAgent.get(agentId) ?? new Map<string, Run>()).set(id, unit));
+    this.#countPreemptible(unit, 1);
+  }
+
+  /** Whether preemptible runs are placed outside the role's top-level role. */
+  hasPreemptibleOutside(role: string): boolean {
+    return this.#preemptible.size > Number(this.#preemptible.has(topLevelRole(role)));
+  }
+
+  #countPreemptible(unit: Run | undefined, change: 1 | -1): void {
+    if (unit?.spec.run.preemptible === true) addToCount(this.#preemptible, topLevelRole(unit.spec.run.role), change);
   }
 
   usesOn(agentId: string, now: number, isOmitted?: RunFilter): readonly Use[] {

@@ -4,6 +4,7 @@
  */
 import { assertPresent } from '../../base/assert.js';
 import type { TaskPriority } from '../../wire/gen/mesoctl-claims.js';
+import { DEFAULT_ROLE } from '../../wire/validation/roles.js';
 import { describeOfferRejections } from '../api/messages/offer-rejections.js';
 import type { ClaimCandidate, JobQueueHooks, JobSchedulerContext, RunFilter } from '../core/protocol/job-hooks.js';
 import type { JobRecord, QueueView } from '../core/protocol/job-protocol.js';
@@ -293,7 +294,23 @@ export class RunQueue implements QueueView, JobQueueHooks {
     const isBehind = ahead !== undefined && (reason.type === 'claim' || (reason.type === 'offers' && !reason.isOutage));
     const usageShare = this.#usage.of(entry.run, capacity.total) / (this.#usage.sumIn(role, capacity.total) || 1);
     const position = this.#positionsIn(role).get(entry);
-    return { ...queued, ...outlook, usageShare, position, reason: isBehind ? this.#behind(entry, ahead) : reason };
+    const awaitsResources =
+      reason.type === 'claim'
+        ? reason.state !== 'over-share' && reason.cause !== 'QUOTA_HEADROOM'
+        : reason.type === 'behind';
+    const lacksGuarantee =
+      outlook.estimatedStartAt === undefined &&
+      (awaitsResources || isBehind) &&
+      role !== DEFAULT_ROLE &&
+      this.loads.hasPreemptibleOutside(role);
+    return {
+      ...queued,
+      ...outlook,
+      ...(lacksGuarantee && { lacksGuarantee }),
+      usageShare,
+      position,
+      reason: isBehind ? this.#behind(entry, ahead) : reason,
+    };
   }
 
   findWithoutPosition(runId: string): QueuedRun | undefined {

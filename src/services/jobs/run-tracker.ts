@@ -28,6 +28,7 @@ import { memberIndexesOf } from '../spec/array-indexes.js';
 import { isDeepEqual } from '../spec/configuration.js';
 import { UNLIMITED_WAIT_SECONDS } from '../spec/job-spec.js';
 import type { JobTable } from './job-table.js';
+import { describeKillCause } from './kill-cause.js';
 import { Leases } from './leases.js';
 import { applyMemberChange, concludeRun, listStartableMembers, mustStopMembers, newMember } from './member-rules.js';
 import { endTask, isGang, mayRestart, placeRun, stopRun, unitsOf, withUnusedTaskId } from './run.js';
@@ -113,21 +114,21 @@ export class RunTracker {
     host.gpuFailures.placed(splitMemberId(unitId).runId, place.agentId);
   }
 
-  stop(run: Run, host: JobSchedulerContext): void {
+  stop(run: Run, host: JobSchedulerContext, account?: string): void {
     if (isStopping(run)) return;
-    const stopped = stopRun(run, host.now.unixMs);
+    const stopped = stopRun(run, host.now.unixMs, account);
     this.put(stopped, host);
-    this.#kill(run, host);
+    this.#kill(stopped, host);
     if (run.members !== undefined && !isRunFinished(stopped)) this.#advance(stopped, host);
   }
 
   /** Kills the run's tasks. A single run or a gang then returns to the queue, and so does each index of an array. */
-  requeue(run: Run, host: JobSchedulerContext): void {
+  requeue(run: Run, host: JobSchedulerContext, account?: string): void {
     for (const unit of isGang(run) ? [run] : unitsOf(run, this.#table)) {
       if (unit.state === 'waiting' || unit.ending !== undefined) continue;
-      const requeued = { ...unit, ending: 'requeued' } as const;
+      const requeued = { ...unit, ending: 'requeued', stoppedBy: account } as const;
       this.put(requeued, host);
-      this.#kill(unit, host);
+      this.#kill(requeued, host);
       if (isGang(run)) this.#advance(requeued, host);
     }
   }
@@ -141,9 +142,10 @@ export class RunTracker {
   }
 
   /** Stops members of an array, and stores the `stoppedIndexes` of its run. */
-  stopMembers(run: Run, members: readonly Run[], host: JobSchedulerContext): void {
-    this.#table.putRun(run, host);
-    this.#advance(this.#stopEach(run, members, host), host);
+  stopMembers(run: Run, members: readonly Run[], host: JobSchedulerContext, account?: string): void {
+    const marked = isStopping(run) ? run : { ...run, stoppedBy: account };
+    this.#table.putRun(marked, host);
+    this.#advance(this.#stopEach(marked, members, host, account), host);
   }
 
   renewLease(runId: string, host: JobSchedulerContext): void {
@@ -160,9 +162,10 @@ export class RunTracker {
   /**
    * Kills and stops tracking a run whose job is being deleted. If its task is reported later, it is killed as unknown.
    */
-  drop(run: Run, host: JobSchedulerContext): void {
+  drop(run: Run, host: JobSchedulerContext, account?: string): void {
+    const cause = `was stopped because its job was deleted${account === undefined ? '' : ` by ${account}`}`;
     for (const one of [run, ...this.#table.activeMembersOf(run.id).values()]) {
-      this.#kill(one, host);
+      this.#kill(one, host, cause);
       this.#watch({ ...one, state: 'stopped' }, host);
     }
     this.#updateQueue({ ...run, state: 'stopped' }, host);
@@ -350,12 +353,13 @@ export class RunTracker {
   }
 
   /** Stops the members that are not stopping yet. Returns the run with the new counts. */
-  #stopEach(before: Run, members: Iterable<Run>, host: JobSchedulerContext): Run {
+  #stopEach(before: Run, members: Iterable<Run>, host: JobSchedulerContext, account?: string): Run {
     let run = before;
     for (const member of members) {
       if (isStopping(member)) continue;
-      run = this.#putMember(stopRun(member, host.now.unixMs), host);
-      this.#kill(member, host);
+      const stopped = stopRun(member, host.now.unixMs, account);
+      run = this.#putMember(stopped, host);
+      this.#kill(stopped, host);
     }
     return run;
   }
@@ -365,7 +369,7 @@ export class RunTracker {
     const now = host.now.unixMs;
     const set = this.#table.members.of(before);
     const run = mustStopMembers(before, set)
-      ? this.#stopEach(before, set.live.values(), host)
+      ? this.#stopEach(before, set.live.values(), host, before.ending && before.stoppedBy)
       : this.#createMembers(before, 0, host);
     const next = concludeRun(run, set, now);
     if (next === undefined) this.#updateQueue(run, host);
@@ -409,7 +413,7 @@ export class RunTracker {
     const later = applyRunDeadlines(run, now, this.#postponedMs(host), () => this.#describeMiss(run, host));
     if (later === run) this.#follow(run, host);
     else this.put(later, host);
-    if (later.ending !== undefined && run.ending === undefined) this.#kill(run, host);
+    if (later.ending !== undefined && run.ending === undefined) this.#kill(later, host);
   }
 
   #postponedMs({ now }: JobSchedulerContext): number {
@@ -490,8 +494,12 @@ export class RunTracker {
     return backoffLeftMs(run, host.now.unixMs) > 0 ? { type: 'backoff', until: notBefore } : undefined;
   }
 
-  #kill({ place, spec, taskId }: Run, host: JobSchedulerContext): void {
-    if (place !== undefined)
-      host.kill({ taskId, agentId: place.agentId, graceSeconds: spec.run.taskKillGracePeriodSeconds });
+  #kill(unit: Run, host: JobSchedulerContext, given?: string): void {
+    const { place, spec, taskId } = unit;
+    if (place === undefined) return;
+    const cause =
+      given ??
+      describeKillCause(unit, (unit.index !== undefined && this.#table.run(splitMemberId(unit.id).runId)) || unit);
+    host.kill({ taskId, agentId: place.agentId, graceSeconds: spec.run.taskKillGracePeriodSeconds, cause });
   }
 }

@@ -41,7 +41,10 @@ const RETRY_MS = MAX_RUN_BACKOFF_MS;
  */
 const FIRST_PAUSE_MS = 1_000;
 
-type TaskResult = Pick<Run, 'exitStatus' | 'message' | 'cause' | 'isImageUnavailable' | 'killedAfterGraceSeconds'>;
+type TaskResult = Pick<
+  Run,
+  'exitStatus' | 'message' | 'cause' | 'isImageUnavailable' | 'killedAfterGraceSeconds' | 'stoppedBy'
+>;
 
 export interface NewRunOptions {
   readonly id: string;
@@ -111,6 +114,7 @@ export function placeRun(run: Run, place: InstancePlacement | undefined): Run {
     cause: undefined,
     isImageUnavailable: undefined,
     isReplacing: undefined,
+    stoppedBy: undefined,
   });
 }
 
@@ -209,12 +213,14 @@ function withoutDownload(run: Run): Run {
 
 function resultOf(status: mesos.TaskStatus): TaskResult {
   const isDrained = status.reason === 'REASON_AGENT_DRAINING';
+  const { killedAfterGraceSeconds, stoppedBy } = parseNoticeLabels(status.labels);
   return {
     exitStatus: status.state === 'TASK_FINISHED' ? 0 : exitStatusOf(status),
     message: isDrained ? 'its agent was drained' : status.message,
     cause: isDrained ? 'drain' : parseFailureCause(status),
     isImageUnavailable: isImageFailure(status) || undefined,
-    killedAfterGraceSeconds: parseNoticeLabels(status.labels).killedAfterGraceSeconds,
+    killedAfterGraceSeconds,
+    stoppedBy,
   };
 }
 
@@ -223,7 +229,8 @@ export function endTask(run: Run, { isExcused, reason, state }: TaskEnd, at: num
   const taskEnd = { state, reason, isExcused };
   const isGangMember = run.index !== undefined && isGang(run);
   const isLost = hasLostAgent(taskEnd);
-  const outcome = { ...result, endCause: endCauseOf(taskEnd, result) };
+  const stoppedBy = run.ending === undefined ? result.stoppedBy : run.stoppedBy;
+  const outcome = { ...result, stoppedBy, endCause: endCauseOf(taskEnd, result) };
   const ended = withAgentLost(isGangMember ? { ...run, ...outcome, taskEnd } : shallowMerge(run, outcome), isLost);
   const isPreempted = reason === 'REASON_CONTAINER_PREEMPTED';
   const isSaved = ended.exitStatus === BACKUP_AFTER_LOSS_STATUS && BACKUP_PLAN_VARIABLE in run.spec.run.env;
@@ -266,9 +273,11 @@ function restart(run: Run, isAtLimit: boolean, at: number, end: TaskEnd): Run {
     preemptions: (run.preemptions ?? 0) + 1,
     requeuedAt: at,
     requeues,
+    requestedRequeues: isAtLimit ? run.requestedRequeues : (run.requestedRequeues ?? 0) + 1,
+    stoppedBy: undefined,
     message: isAtLimit
       ? `it reached its time limit (requeue ${requeues} of ${run.spec.run.requeue})`
-      : 'a user requeued it',
+      : `${run.stoppedBy ?? 'a user'} requeued it`,
   };
 }
 
@@ -332,7 +341,8 @@ function requeue(run: Run, notBefore: number, at: number): Run {
 }
 
 /** Finishes a waiting run or member. Any other is marked, and finishes when its tasks have been killed. */
-export function stopRun(run: Run, at: number): Run {
+export function stopRun(before: Run, at: number, stoppedBy?: string): Run {
+  const run = { ...before, stoppedBy };
   return run.state === 'waiting' ? finishRun(run, 'stopped', at) : { ...run, ending: 'stopped', stoppedAt: at };
 }
 

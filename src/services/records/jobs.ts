@@ -136,10 +136,14 @@ export interface Run {
   readonly requeuedAt?: number | undefined;
   /** How often the run or member was requeued at its time limit. */
   readonly requeues?: number | undefined;
+  /** How often the run or member was requeued on request. */
+  readonly requestedRequeues?: number | undefined;
   /** Why the run is being killed, if it is. */
   readonly ending?: 'timed-out' | 'stopped' | 'requeued' | undefined;
   /** When the stop was requested, in Unix ms. The task exits later. */
   readonly stoppedAt?: number | undefined;
+  /** The account that stopped or requeued the run, killed its last task, or drained that task's agent. */
+  readonly stoppedBy?: string | undefined;
   /** Cumulative counts of the job's finished runs, including this one. They survive the eviction of older runs. */
   readonly totals?: RunTotals | undefined;
   /** When the first attempt started, in Unix ms. */
@@ -220,6 +224,7 @@ export interface RunMember
     | 'cause'
     | 'endCause'
     | 'message'
+    | 'stoppedBy'
     | 'isAgentLost'
     | 'isDownloading'
   > {

@@ -89,6 +89,8 @@ export interface QueuedRun {
    */
   readonly estimatedStartAt?: number | undefined;
   readonly plan?: PlannedStart | undefined;
+  /** True if the start is unknown, and a quota guarantee could take resources from preemptible runs of other roles. */
+  readonly lacksGuarantee?: true | undefined;
 }
 
 /** Where a run's next task is planned, and what it waits for there. */

@@ -26,7 +26,7 @@ export class ChangeReporter {
 
   constructor(private readonly options: ReporterOptions) {}
 
-  add({ at, author, isScaling, spec, text }: WorkloadChange): void {
+  add({ at, author, isKill, isScaling, spec, text }: WorkloadChange): void {
     if (this.#queue.length >= MAX_QUEUED) return;
     const time = at / 1000;
     if ('plugin' in spec) {
@@ -37,7 +37,7 @@ export class ChangeReporter {
       const { role, users } = ownerOf('run' in spec ? spec.run : spec);
       this.#queue.push({
         time,
-        kind: isScaling ? 'scaling' : 'deployment',
+        kind: isKill ? 'kill' : isScaling ? 'scaling' : 'deployment',
         subject,
         title: `${subject.kind} ${subject.id}: ${text}`,
         author,

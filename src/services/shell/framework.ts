@@ -474,15 +474,14 @@ function call(
 ): Promise<void> {
   switch (effect.kind) {
     case 'kill': {
-      const { agentId, graceSeconds, taskId } = effect;
-      return client.kill(
-        { value: taskId },
-        {
-          agentId: agentId === undefined ? undefined : { value: agentId },
-          killPolicy:
-            graceSeconds === undefined ? undefined : { grace_period: { nanoseconds: Math.round(graceSeconds * 1e9) } },
-        },
-      );
+      const { agentId, cause, graceSeconds, taskId } = effect;
+      const kill = {
+        task_id: { value: taskId },
+        agent_id: agentId === undefined ? undefined : { value: agentId },
+        kill_policy:
+          graceSeconds === undefined ? undefined : { grace_period: { nanoseconds: Math.round(graceSeconds * 1e9) } },
+      };
+      return client.call({ type: 'KILL', kill, kill_cause: cause });
     }
     case 'acknowledge':
       return client.acknowledge(effect.status);

@@ -123,6 +123,18 @@ function redirectionLines(
   ];
 }
 
+/** Whether a line of a task's log is the notice that its output is redirected. */
+export function isRedirectionNotice(line: string): boolean {
+  return /^mesoctl: (?:output|stdout|stderr) goes to /.test(line);
+}
+
+/** Returns the file name that a task derives from `pattern`, given the value of each symbol. */
+export function expandOutputPattern(pattern: string, values: Readonly<Record<string, string | number>>): string {
+  return pattern.replaceAll(SYMBOL, (_, width: string, symbol: string) =>
+    String(values[symbol] ?? symbol).padStart('ant'.includes(symbol) ? Number(width) : 0, '0'),
+  );
+}
+
 export function* validateRunPaths(run: RunSpec): Iterable<FieldError> {
   if (run.workdir?.startsWith('/') === false) yield { at: ['workdir'], why: 'must be an absolute path on the agent' };
   for (const key of ['output', 'error'] as const) {

@@ -192,8 +192,12 @@ function describeNewerRun(run: RunReport): string {
 }
 
 function describeRun(run: RunReport, nowMs: number): readonly (string | false | undefined)[] {
-  const { dueAt, endedAt, members, preemptions = 0, queued, startedAt, state } = run;
-  const age = formatAgeSince((endedAt ?? startedAt ?? dueAt) / 1000, nowMs / 1000);
+  const { dueAt, earlierTasks, endedAt, members, queued, startedAt, state } = run;
+  const since = state === 'running' ? startedAt : (endedAt ?? earlierTasks?.[0]?.at);
+  const age = formatAgeSince((since ?? dueAt) / 1000, nowMs / 1000);
+  // The stored count of preemptions includes the requeues.
+  const requeues = (run.requeues ?? 0) + (run.requestedRequeues ?? 0);
+  const preemptions = (run.preemptions ?? 0) - requeues;
   if (!isRunActive(run)) return [`That was ${age} ago.`];
   const message = runMessageText(run).replace(/\.+$/, '');
   return [
@@ -203,6 +207,7 @@ function describeRun(run: RunReport, nowMs: number): readonly (string | false | 
     members?.waiting !== members?.total && `So far, ${memberCountsText(run)}.`,
     queued?.avoidance,
     preemptions > 0 && `It was preempted ${formatCountWithNoun(preemptions, 'time')}.`,
+    requeues > 0 && `It was requeued ${formatCountWithNoun(requeues, 'time')}.`,
   ];
 }
 

@@ -119,6 +119,9 @@ export interface Task {
   preemption?: string | undefined;
   /** RunTasks.team of a command task; otherwise stored in Executor */
   team?: mesoctl_teams.Team | undefined;
+  /** these two are the fields of the first KillTask.cause */
+  kill_cause?: string | undefined;
+  stopped_by?: string | undefined;
 }
 export const Task: MessageType<Task> = messageType('mesoctl.checkpoint.v1.Task', () => [
   { no: 1, name: "framework_id", label: 'required', kind: 'message', message: mesos.FrameworkID },
@@ -140,8 +143,12 @@ export const Task: MessageType<Task> = messageType('mesoctl.checkpoint.v1.Task',
   { no: 17, name: "image", label: 'optional', kind: 'message', message: TaskImage },
   { no: 18, name: "preemption", label: 'optional', kind: 'scalar', scalar: 'string' },
   { no: 20, name: "team", label: 'optional', kind: 'message', message: mesoctl_teams.Team },
+  { no: 21, name: "kill_cause", label: 'optional', kind: 'scalar', scalar: 'string' },
+  { no: 22, name: "stopped_by", label: 'optional', kind: 'scalar', scalar: 'string' },
 ], {
   write(w, m, f, unset) {
+    if (m.stopped_by !== undefined) f[22](w, m.stopped_by);
+    if (m.kill_cause !== undefined) f[21](w, m.kill_cause);
     if (m.team !== undefined) f[20](w, m.team);
     if (m.preemption !== undefined) f[18](w, m.preemption);
     if (m.image !== undefined) f[17](w, m.image);
@@ -185,6 +192,8 @@ export const Task: MessageType<Task> = messageType('mesoctl.checkpoint.v1.Task',
         case 138: m.image = f[17](r, m.image); break;
         case 146: m.preemption = f[18](r); break;
         case 162: m.team = f[20](r, m.team); break;
+        case 170: m.kill_cause = f[21](r); break;
+        case 178: m.stopped_by = f[22](r); break;
         default: other(r, m, tag);
       }
     }

@@ -953,12 +953,26 @@ export interface KillTask {
   task_id: mesos.TaskID;
   kill_policy?: mesos.KillPolicy | undefined;
   preemption?: Preemption | undefined;
+  cause?: KillCause | undefined;
 }
 export const KillTask: MessageType<KillTask> = messageType('mesoctl.link.v1.KillTask', () => [
   { no: 1, name: "framework_id", label: 'required', kind: 'message', message: mesos.FrameworkID },
   { no: 2, name: "task_id", label: 'required', kind: 'message', message: mesos.TaskID },
   { no: 3, name: "kill_policy", label: 'optional', kind: 'message', message: mesos.KillPolicy },
   { no: 4, name: "preemption", label: 'optional', kind: 'message', message: Preemption },
+  { no: 5, name: "cause", label: 'optional', kind: 'message', message: KillCause },
+]);
+
+/** Why the task of a job is killed. The agent writes it to the task's log. */
+export interface KillCause {
+  /** follows "the task", such as "reached its time limit of 60s" */
+  text: string;
+  /** the operator who went past the scheduler, for the terminal status */
+  stopped_by?: string | undefined;
+}
+export const KillCause: MessageType<KillCause> = messageType('mesoctl.link.v1.KillCause', () => [
+  { no: 1, name: "text", label: 'required', kind: 'scalar', scalar: 'string' },
+  { no: 2, name: "stopped_by", label: 'optional', kind: 'scalar', scalar: 'string' },
 ]);
 
 /**
@@ -1154,7 +1168,10 @@ export const ReconcileOperations_Operation: MessageType<ReconcileOperations_Oper
  */
 export interface DrainAgent {
   config: mesos.DrainConfig;
+  /** the operator, if this leader accepted the drain */
+  stopped_by?: string | undefined;
 }
 export const DrainAgent: MessageType<DrainAgent> = messageType('mesoctl.link.v1.DrainAgent', () => [
   { no: 1, name: "config", label: 'required', kind: 'message', message: mesos.DrainConfig },
+  { no: 2, name: "stopped_by", label: 'optional', kind: 'scalar', scalar: 'string' },
 ]);

@@ -22,6 +22,13 @@ export interface LastOutput {
   readonly error?: string | undefined;
 }
 
+/** A file that a job's task writes instead of its log. */
+export interface OutputFile {
+  readonly path: string;
+  /** Its last lines. Undefined if this machine does not have the task's file. */
+  readonly lines: readonly string[] | undefined;
+}
+
 const TAIL_BYTES = 64 * 1024;
 const MAX_READ_STEPS = 8;
 const MAX_CHECK_BYTES = 4_096;
@@ -61,6 +68,11 @@ export function formatLastLines(taskId: string, log: readonly string[]): string[
   return log.length === 0
     ? []
     : [`Last log lines of task ${replaceControlChars(taskId)}:`, ...log.map((line) => `  ${line}`)];
+}
+
+export function formatOutputFile({ lines, path }: OutputFile): string[] {
+  if (lines === undefined) return [`The task wrote to ${path}, which is not readable here or has changed since.`];
+  return lines.length === 0 ? [`${path} is empty.`] : [`Last lines of ${path}:`, ...lines.map((line) => `  ${line}`)];
 }
 
 async function readTail(source: FileSource, name: string): Promise<readonly string[]> {

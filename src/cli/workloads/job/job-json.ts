@@ -2,7 +2,7 @@
 
 import { describeWaitReason } from '../../../services/api/messages/queue-messages.js';
 import type { JobReport, QueueEntry } from '../../../services/api/reports.js';
-import type { Run, RunMember } from '../../../services/records/jobs.js';
+import { isRunFinished, type Run, type RunMember } from '../../../services/records/jobs.js';
 import { priorityOf } from '../../../services/spec/priority.js';
 import { labelOfJob } from '../../../wire/job-label.js';
 
@@ -50,6 +50,7 @@ export function jobRunToJson(run: Run): Readonly<Record<string, unknown>> {
     cpu_seconds: run.usage?.cpuSeconds,
     peak_mem_mb: run.usage?.peakMemMb,
     peak_working_set_mb: run.usage?.peakWorkingSetMb,
+    stopped_by: isRunFinished(run) ? run.stoppedBy : undefined,
   };
 }
 

@@ -3,7 +3,7 @@
 import { formatAgeSince, formatElapsedMs } from '../../../base/text/format.js';
 import { sh } from '../../../base/text/shell-word.js';
 import type { JobReport } from '../../../services/api/reports.js';
-import { hasLog, type Run, type RunMember } from '../../../services/records/jobs.js';
+import { hasLog, isRunFinished, type Run, type RunMember } from '../../../services/records/jobs.js';
 import { jobIdOfName } from '../../../services/spec/app-id.js';
 import { RunMemberLoader } from '../../../views/control/member-loader.js';
 import { type DetailSection, tableSection } from '../../../views/fields/details/details.js';
@@ -107,7 +107,7 @@ export function describeJob(
       run.place?.host ?? '',
       run.startedAt === undefined ? '-' : formatElapsedMs((run.endedAt ?? nowMs) - run.startedAt),
       formatAgeSince(run.dueAt / 1000, nowMs / 1000),
-      runProgressText(run) || messageOf(run),
+      progressOrMessageOf(run),
     ]);
   const columns = [
     'Run',
@@ -144,6 +144,12 @@ function memberSection(run: Run, members: readonly RunMember[]): DetailSection {
     rows,
     memberCountsText(run),
   );
+}
+
+function progressOrMessageOf(run: JobReport['runs'][number]): string {
+  const progress = runProgressText(run);
+  const isStopped = isRunFinished(run) && run.state !== 'succeeded' && run.stoppedBy !== undefined;
+  return progress && isStopped ? `${progress}; stopped by ${run.stoppedBy}` : progress || messageOf(run);
 }
 
 function exitStatusText(run: Run | RunMember): string {

@@ -1,7 +1,7 @@
 /** Implements `why job`: explains the outcome of the last run, or what the run is waiting for. */
 
 import type { JobReport } from '../../../services/api/reports.js';
-import { hasLog, isRunFinished, type Run, usesJobCommand } from '../../../services/records/jobs.js';
+import { hasLog, isRunFinished, type Run, type RunMember, usesJobCommand } from '../../../services/records/jobs.js';
 import { explainJob, findExplainedRun } from '../../../views/explain/explain-job.js';
 import { printExplanation } from '../../shared/logs/print-explanation.js';
 import { resolveOutputFormat } from '../../shared/output/output-format.js';
@@ -13,6 +13,7 @@ import {
   type TaskFlags,
   type WhyAppFlags,
 } from '../../shared/sessions/why-request.js';
+import { readOutputFiles } from './output-files.js';
 import { fetchJobOrRun } from './show-job.js';
 
 /** Runs `why job`. Throws BAD_INPUT if given flags that describe a task. */
@@ -30,7 +31,9 @@ export function runWhyJob(name: string | undefined, flags: WhyAppFlags & TaskFla
     const run = findExplainedRun(report);
     const { state = null } = report.runs.find((one) => one === run || usesJobCommand(one)) ?? {};
     const subject = { kind: 'job', id: report.spec.id, state } as const;
-    const explained = { subject, explanation, verdict: job.verdict, task: run && (await findFailedTask(run, session)) };
+    const { host, taskId: task } = (run && (await findFailedTask(run, session))) ?? {};
+    const files = run && task !== undefined ? await readOutputFiles(run, task, host) : [];
+    const explained = { subject, explanation, verdict: job.verdict, task, files };
     return printExplanation(explained, { agents: flags.agents, format }, session);
   });
 }
@@ -43,12 +46,16 @@ function narrowToActiveRun(job: JobReport): JobReport {
 }
 
 /** Returns the task that failed the run, or the last attempt of a run that is being retried. */
-async function findFailedTask(run: Run, session: ServicesSession): Promise<string | undefined> {
+async function findFailedTask(
+  run: Run,
+  session: ServicesSession,
+): Promise<Pick<RunMember, 'host' | 'taskId'> | undefined> {
   const { earlierTasks = [], failedIndex: from, state, taskId } = run;
   if (state === 'succeeded' || state === 'stopped') return undefined;
   if (from !== undefined) {
     const members = send(session, (signal) => session.services.runMembers(run, { from, first: 1 }, signal));
-    return (await members.catch(() => []))[0]?.taskId;
+    return (await members.catch(() => []))[0];
   }
-  return isRunFinished(run) && hasLog(run) ? taskId : earlierTasks.find((task) => task.state === 'TASK_FAILED')?.taskId;
+  if (isRunFinished(run) && hasLog(run)) return { taskId, host: run.place?.host };
+  return earlierTasks.find((task) => task.state === 'TASK_FAILED');
 }

@@ -27,6 +27,7 @@ import type { VolumeClones } from '../../../runtime/volumes/transfer/volume-clon
 import type { Volume } from '../../../runtime/volumes/volume.js';
 import type { VolumeDirectories } from '../../../runtime/volumes/volume-directories.js';
 import { BACKUP_PLAN_VARIABLE, isBackupTask } from '../../../wire/backup-task.js';
+import { jobIdOfTask } from '../../../wire/usage.js';
 import { type LearnedMasterStore, LinkClient } from '../../link/link-client.js';
 import { UsageReportSchedule } from '../../link/usage-schedule.js';
 import type { CheckpointStore } from '../checkpoint/checkpoint-store.js';
@@ -53,6 +54,7 @@ import { createTaskPortDialer } from './checks/task-network.js';
 import { CoreDriver, type ShellEffect } from './core-driver.js';
 import { DiskMonitor } from './disk-monitor.js';
 import { ExecutorStreams } from './executor-streams.js';
+import { describeTaskExit, writeExitNotice } from './exit-notice.js';
 import { HostResourceMonitor, type HostResourceMonitorOptions } from './host-resource-monitor.js';
 import { LaunchPreparer, type LaunchPreparerOptions } from './launch-preparer.js';
 import { ContainerLaunchQueue } from './launches.js';
@@ -296,13 +298,26 @@ export class AgentShell {
     const tasks = [...(termination.waitStatus === 0 ? [] : core.view.frameworks.values())]
       .flatMap((framework) => [...framework.tasks.values()])
       .filter(({ container }) => container.id === termination.containerId);
-    await this.#driver.postDurably({
-      kind: 'container-terminated',
-      termination: this.usage.meter.finish(this.#memory.explain(termination)),
-    });
+    const explained = this.usage.meter.finish(this.#memory.explain(termination));
+    // The notice precedes the terminal status, after which clients stop reading the log.
+    const notice = this.#writeExitNotice(explained);
+    if (notice !== undefined) await notice;
+    await this.#driver.postDurably({ kind: 'container-terminated', termination: explained });
     // Until the core has seen the exit, the recovery or a resize could track the container again.
     this.#volumeGate.release(termination.containerId);
     for (const task of tasks) sandboxes.keepIfFailed(core.view.agentInfo.id?.value ?? '', task);
+  }
+
+  #writeExitNotice(termination: ContainerTermination): Promise<void> | undefined {
+    const { core, sandboxes } = this.#options;
+    const { containerId } = termination;
+    const [executor] = core.view.findLiveContainer(containerId) ?? [];
+    const task = executor?.info === undefined ? executor?.tasks.get(executor.executorId) : undefined;
+    const phrase = task && jobIdOfTask(task.taskId) !== undefined ? describeTaskExit(task, termination) : undefined;
+    if (task === undefined || phrase === undefined) return undefined;
+    const { executorId, frameworkId } = task;
+    const agentId = core.view.agentInfo.id?.value ?? '';
+    return writeExitNotice(sandboxes.path({ agentId, frameworkId, executorId, containerId }), phrase);
   }
 
   get hasRecovered(): boolean {

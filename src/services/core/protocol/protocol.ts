@@ -399,13 +399,7 @@ export type ServicesEffect =
   | { readonly type: 'persist'; readonly kind: 'put'; readonly record: StoredRecord }
   | { readonly type: 'persist'; readonly kind: 'remove'; readonly name: StoredRecordId }
   | AcceptEffect
-  | {
-      readonly type: 'afterPersist';
-      readonly kind: 'kill';
-      readonly taskId: string;
-      readonly agentId?: string | undefined;
-      readonly graceSeconds?: number | undefined;
-    }
+  | ({ readonly type: 'afterPersist'; readonly kind: 'kill' } & KillRequest)
   /** Applies DESTROY and UNRESERVE through the operator API, which needs no offer. The inventory shows the outcome. */
   | {
       readonly type: 'afterPersist';
@@ -532,6 +526,8 @@ export interface KillRequest {
   readonly taskId: string;
   readonly agentId?: string | undefined;
   readonly graceSeconds?: number | undefined;
+  /** For the log of a job's task. It follows "the task". */
+  readonly cause?: string | undefined;
 }
 
 /** An entry for the cluster's history. `text` must contain no value of the definition and no output of a task. */
@@ -541,6 +537,8 @@ export interface WorkloadChange {
   readonly text: string;
   readonly author?: string | undefined;
   readonly isScaling?: boolean;
+  /** True if the entry is about the stop of a run. */
+  readonly isKill?: boolean;
 }
 
 export interface AcceptEffect {

@@ -80,8 +80,13 @@ export function currentExitStatus(run: Pick<Run, 'exitStatus' | 'state'>): numbe
 }
 
 /** Returns the message of a run or member, with a label if it describes the previous task. */
-export function runMessageText(run: Pick<Run, 'isDownloading' | 'message' | 'state'>): string {
-  const { message = '' } = run;
+export function runMessageText(
+  run: Pick<Run, 'isDownloading' | 'members' | 'message' | 'state' | 'stoppedBy'>,
+): string {
+  const { members, message = '', state, stoppedBy } = run;
+  // An active array names the account that stopped some of its indexes.
+  const isStopped = isRunActive(run) ? state === 'waiting' && members === undefined : state !== 'succeeded';
+  if (isStopped && stoppedBy !== undefined) return `stopped by ${stoppedBy}${message && `: ${message}`}`;
   return hasLiveTask(run) && message !== '' && run.isDownloading !== true ? `previous task: ${message}` : message;
 }
 

@@ -28,6 +28,7 @@ export function killTask(context: TaskContext, message: link.KillTask): void {
       cause: 'SCHEDULER',
       graceMs: killGraceMs(context, task, message.kill_policy),
       policy: message.kill_policy,
+      explanation: message.cause,
     });
   else
     reportUnknownTask(context, {

@@ -6,6 +6,7 @@ import { usesDockerDaemon } from '../../../../runtime/containerizer-names.js';
 import type * as link from '../../../../wire/gen/mesoctl-link.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
 import { isTerminal } from '../../../../wire/task-state.js';
+import { jobIdOfTask } from '../../../../wire/usage.js';
 import { DEFAULT_KILL_GRACE_MS, SHUTDOWN_GRACE_MARGIN_MS } from '../limits.js';
 import type { KillIntent } from '../model/container-run.js';
 import type { CustomExecutorSession } from '../model/executor-program.js';
@@ -29,6 +30,7 @@ import { terminateIfIdle } from './termination.js';
 export interface StopRequest extends KillRequest {
   /** The kill policy sent to a custom executor. If undefined, the executor chooses the grace period. */
   readonly policy?: mesos.KillPolicy | undefined;
+  readonly explanation?: link.KillCause | undefined;
 }
 
 export function stopTask(context: TaskContext, task: TaskRun, request: StopRequest): void {
@@ -36,6 +38,9 @@ export function stopTask(context: TaskContext, task: TaskRun, request: StopReque
   // The default executor of Mesos honors only the first kill.
   if (task.container.parentId !== undefined && task.container.kill !== undefined && request.cause === 'SCHEDULER')
     return;
+  // The first kill is the cause. Its checkpoint includes this field.
+  if (task.isCommand && task.container.kill === undefined && jobIdOfTask(task.taskId) !== undefined)
+    task.killCause = request.explanation;
   if (program === undefined) killContainer(context, task.container, request);
   else if (!isTerminal(task.state)) stopTaskOf(context, program, task, request);
 }

@@ -12,12 +12,15 @@ import { liveTasks } from '../step/live.js';
 import type { TaskContext } from '../tasks/context.js';
 import { durationMs } from '../tasks/durations.js';
 
-export function drainAgent(context: TaskContext, { config }: link.DrainAgent): void {
+export function drainAgent(context: TaskContext, { config, stopped_by }: link.DrainAgent): void {
   const { now, out, state } = context;
   state.drain = { config, startedAtMs: state.drain?.startedAtMs ?? now.unixMs, confirmed: true };
   checkpointAgentRecord(context);
   out.log('info', 'draining agent; killing all tasks', { tasks: liveTasks(state).length });
-  killAll(context);
+  killAll(
+    context,
+    stopped_by === undefined ? undefined : { text: `was stopped by ${stopped_by}, who drained its agent`, stopped_by },
+  );
 }
 
 /** Resumes the drain of an earlier agent process. */
@@ -43,10 +46,11 @@ export function cancelDrainIfUnconfirmed(context: TaskContext): boolean {
   return true;
 }
 
-function killAll(context: TaskContext): void {
+function killAll(context: TaskContext, explanation?: link.KillCause): void {
   const config = context.state.drain?.config;
   if (config === undefined) return;
-  for (const task of liveTasks(context.state)) stopTask(context, task, drainRequest(context, task, config));
+  for (const task of liveTasks(context.state))
+    stopTask(context, task, { ...drainRequest(context, task, config), explanation });
 }
 
 function drainRequest(context: TaskContext, task: TaskRun, config: mesos.DrainConfig): StopRequest {

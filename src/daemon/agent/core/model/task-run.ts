@@ -31,7 +31,7 @@ export interface TaskRun extends TaskView {
   readonly group: string | undefined;
   /** A kill sent to the custom executor, retained so that it can be resent. */
   killCall: checkpoint.KillCall | undefined;
-  /** The message of the terminal update, once the task is being killed for a claim. */
+  killCause: TaskView['killCause'];
   preemption: string | undefined;
   /** The volumes for which the launch of the task, or of another in its group, was refused. Not checkpointed. */
   refusedVolumes?: readonly VolumeIdentity[];
@@ -77,6 +77,7 @@ export function createTaskRun({ info, container, group, isCommand, launchedAtMs 
     delivery: 'awaiting-resize',
     group,
     killCall: undefined,
+    killCause: undefined,
     preemption: undefined,
     receivedUuids: [],
     earlierTaskUpdatesUntil: undefined,
@@ -106,6 +107,7 @@ export function toCheckpointTask(task: TaskRun): checkpoint.Task {
     ...(task.earlierTaskUpdatesUntil === undefined ? {} : { namesakes_until: task.earlierTaskUpdatesUntil }),
     ...(task.checks === undefined ? {} : { checks: toCheckpointChecks(task.checks) }),
     ...(task.killCall === undefined ? {} : { kill_call: task.killCall }),
+    ...(task.killCause && { kill_cause: task.killCause.text, stopped_by: task.killCause.stopped_by }),
     ...(task.preemption === undefined ? {} : { preemption: task.preemption }),
     ...(task.resize === undefined ? {} : { resize: task.resize }),
     ...(task.team === undefined ? {} : { team: task.team }),
@@ -132,6 +134,7 @@ export function fromCheckpointTask(row: checkpoint.Task, container: ContainerRun
   task.image = row.image;
   task.team = row.team;
   task.killCall = row.kill_call;
+  if (row.kill_cause !== undefined) task.killCause = { text: row.kill_cause, stopped_by: row.stopped_by };
   task.preemption = row.preemption;
   if (!isTerminal(row.state)) task.resize = row.resize;
   return task;

@@ -101,6 +101,10 @@ export interface TaskView {
   /** The status history, with one entry per state transition. */
   readonly statuses: readonly mesos.TaskStatus[];
   readonly launchedAtMs: number;
+  /** Why the task of a job is being killed, if the master has said so. */
+  readonly killCause: link.KillCause | undefined;
+  /** The message of the terminal update, once the task is being killed for a claim. */
+  readonly preemption: string | undefined;
   /** Progress of the delivery to a custom executor. */
   readonly delivery: TaskDeliveryStage;
 }

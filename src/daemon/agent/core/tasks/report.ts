@@ -32,6 +32,7 @@ export function reportTaskStatus(context: TaskContext, task: TaskRun, reported: 
   const status = statusOf(context, task, withKillCause(context, task, reported));
   const labels = buildNoticeLabels({
     killedAfterGraceSeconds: reported.killedAfterGraceSeconds,
+    stoppedBy: isTerminal(status.state) ? task.killCause?.stopped_by : undefined,
     usesImageHealthCheck: task.image?.health_check !== undefined,
     bypassedEntrypoint: task.image?.bypassed_entrypoint === true,
     unbackedVolumes: task.image?.unbacked_volumes ?? [],

@@ -59,7 +59,7 @@ export function resumeDrain(context: Context, agent: AgentRecord): void {
     context.outbox.log('warn', 'agent does not support draining: its tasks keep running', { agentId: agent.id });
     return;
   }
-  if (sendToAgent(context, agent, { drain_agent: { config: drain.config } }))
+  if (sendToAgent(context, agent, { drain_agent: { config: drain.config, stopped_by: agent.drainedBy } }))
     agent.drainStartUnixMs ??= context.now.unixMs;
 }
 

@@ -134,9 +134,9 @@ export function dropMissingExecutors(context: Context, agent: AgentRecord, repor
 
 function resendKills(context: Context, agent: AgentRecord, reported: ReadonlySet<string>): void {
   for (const [frameworkId, kills] of agent.pendingKills)
-    for (const [taskId, kill_policy] of kills) {
+    for (const [taskId, kill] of kills) {
       if (!reported.has(key(frameworkId, taskId))) continue;
       const framework_id = { value: frameworkId };
-      sendToAgent(context, agent, { kill_task: { framework_id, task_id: { value: taskId }, kill_policy } });
+      sendToAgent(context, agent, { kill_task: { framework_id, task_id: { value: taskId }, ...kill } });
     }
 }

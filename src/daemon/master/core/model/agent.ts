@@ -7,6 +7,7 @@ import type { TimerHandle } from '../../../../base/timers.js';
 import type { AgentCapabilitySet } from '../../../../offers/allocator/allocator.js';
 import { Resources } from '../../../../offers/resources/resources.js';
 import type { AgentFeatures } from '../../../../wire/agent-features.js';
+import type * as link from '../../../../wire/gen/mesoctl-link.js';
 import type { PrivatePortRules } from '../../../../wire/gen/mesoctl-scopes.js';
 import type { Identities } from '../../../../wire/gen/mesoctl-volumes.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
@@ -92,7 +93,7 @@ export class AgentRecord extends AllocationOwner implements AgentView {
   /** Unanswered resize requests, by the `operationKey` of their uuid. */
   readonly resizes = new LazyMap<string, PendingResize>();
   /** Unconfirmed kills by framework id and task id. They are resent when the agent re-registers. */
-  readonly pendingKills = new LazyMap<string, Map<string, mesos.KillPolicy | undefined>>();
+  readonly pendingKills = new LazyMap<string, Map<string, Pick<link.KillTask, 'cause' | 'kill_policy'>>>();
   /** Set while the agent is deactivated or draining at an operator's request. */
   deactivation: AgentDeactivation | undefined;
   /** When the deactivation state last changed. Undefined if that was before the agent registered with this master. */
@@ -106,6 +107,8 @@ export class AgentRecord extends AllocationOwner implements AgentView {
   unansweredPorts: AgentView['unansweredPorts'];
   firewallBlock: AgentView['firewallBlock'];
   limitReadings: AgentView['limitReadings'];
+  /** The operator who asked this master to drain the agent. */
+  drainedBy: string | undefined;
   /** When this master first sent the drain request. */
   drainStartUnixMs: number | undefined;
   /** Whether the agent was reactivated after a drain and must re-register before it accepts tasks. */

@@ -44,7 +44,12 @@ export function markAgentGone(context: Context, requestId: RequestId, agentId: s
 }
 
 /** Handles DRAIN_AGENT. `max_grace_period` has already been validated. */
-export function drainAgent(context: Context, requestId: RequestId, call: master.Call_DrainAgent): void {
+export function drainAgent(
+  context: Context,
+  requestId: RequestId,
+  call: master.Call_DrainAgent,
+  principal: string | undefined,
+): void {
   const { agent_id, max_grace_period: grace, mark_gone } = call;
   const config: mesos.DrainConfig = {
     max_grace_period: grace === undefined ? undefined : { nanoseconds: nanosecondsOf(grace) },
@@ -56,6 +61,8 @@ export function drainAgent(context: Context, requestId: RequestId, call: master.
     validate: () => validateDrain(context, agent_id.value),
     apply: () => {
       context.outbox.log('info', 'draining agent', { agentId: agent_id.value, markGone: mark_gone === true });
+      const agent = context.state.agents.get(agent_id.value);
+      if (agent !== undefined) agent.drainedBy = principal;
       deactivateAgentRecord(context, agent_id.value, { drain: { state: 'DRAINING', config } });
     },
   });

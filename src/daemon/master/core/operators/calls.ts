@@ -58,7 +58,7 @@ function handlerOf(context: Context, event: CallEvent): Handler | undefined {
     case 'MARK_AGENT_GONE':
       return given(call.mark_agent_gone, ({ agent_id }) => markAgentGone(context, requestId, agent_id.value));
     case 'DRAIN_AGENT':
-      return given(call.drain_agent, (drain) => drainAgent(context, requestId, drain));
+      return given(call.drain_agent, (drain) => drainAgent(context, requestId, drain, event.caller.principal));
     case 'DEACTIVATE_AGENT':
       return given(call.deactivate_agent, ({ agent_id }) => deactivateAgent(context, requestId, agent_id));
     case 'REACTIVATE_AGENT':

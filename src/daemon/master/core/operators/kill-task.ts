@@ -33,5 +33,6 @@ export function killTask(context: Context, event: CallEvent, call: api.Call_Kill
 function kill(context: Context, { caller }: CallEvent, task: TaskRecord, { kill_policy }: api.Call_KillTask): void {
   const fields = { frameworkId: task.frameworkId, taskId: task.id, agentId: task.agentId, principal: caller.principal };
   context.outbox.log('info', 'killing task at operator request', fields);
-  killLiveTask(context, task, kill_policy);
+  const stopped_by = caller.principal ?? 'an operator';
+  killLiveTask(context, task, kill_policy, { text: `was stopped by ${stopped_by}`, stopped_by });
 }

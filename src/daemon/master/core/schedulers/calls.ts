@@ -138,7 +138,7 @@ function handlerOf(context: Context, framework: FrameworkRecord, caller: Caller,
     case 'SUPPRESS':
       return () => handleSuppress(context, framework, call.suppress?.roles ?? []);
     case 'KILL':
-      return given(call.kill, (kill) => handleKill(context, framework, kill));
+      return given(call.kill, (kill) => handleKill(context, framework, kill, call.kill_cause));
     case 'SHUTDOWN':
       return given(call.shutdown, (shutdown) => handleShutdownExecutor(context, framework, shutdown));
     case 'ACKNOWLEDGE':

@@ -3,8 +3,10 @@
  * src/wire/proto/DESIGN.md#calls-about-tasks.
  */
 import { assertPresent } from '../../../../base/assert.js';
+import type * as link from '../../../../wire/gen/mesoctl-link.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
 import type * as scheduler from '../../../../wire/gen/scheduler.js';
+import { jobIdOfTask } from '../../../../wire/usage.js';
 import { sendToAgent } from '../events/agent.js';
 import type { FrameworkRecord } from '../model/framework.js';
 import { type TaskRecord, taskReference } from '../model/task.js';
@@ -12,10 +14,16 @@ import type { Context } from '../step/context.js';
 import { completeTask } from '../tasks/tasks.js';
 import { reconcileTask } from './reconcile.js';
 
+const MAX_CAUSE_CHARS = 300;
 const AGENT_DISCONNECTED = 'the agent is not connected';
 
 /** Kills a live task. For an unknown task, sends a reconciliation update instead. */
-export function handleKill(context: Context, framework: FrameworkRecord, kill: scheduler.Call_Kill): void {
+export function handleKill(
+  context: Context,
+  framework: FrameworkRecord,
+  kill: scheduler.Call_Kill,
+  cause?: string,
+): void {
   context.counters.add('messages_kill_task');
   const task = framework.tasks.get(kill.task_id.value);
   if (task === undefined) {
@@ -30,7 +38,12 @@ export function handleKill(context: Context, framework: FrameworkRecord, kill: s
     return;
   }
   context.state.preemption.killedByFramework.add(task);
-  killLiveTask(context, task, kill.kill_policy);
+  killLiveTask(
+    context,
+    task,
+    kill.kill_policy,
+    cause === undefined ? undefined : { text: cause.slice(0, MAX_CAUSE_CHARS) },
+  );
 }
 
 function whyNotLive({ state }: Context, { unreachableTasks }: FrameworkRecord, taskId: string): string {
@@ -43,16 +56,22 @@ function whyNotLive({ state }: Context, { unreachableTasks }: FrameworkRecord, t
 /**
  * Sends a kill to the agent. It stays pending until the task is terminal, and is resent when the agent re-registers.
  */
-export function killLiveTask(context: Context, task: TaskRecord, kill_policy: mesos.KillPolicy | undefined): void {
+export function killLiveTask(
+  context: Context,
+  task: TaskRecord,
+  kill_policy: mesos.KillPolicy | undefined,
+  given?: link.KillCause,
+): void {
   const { frameworkId } = task;
+  const cause = jobIdOfTask(task.id) !== undefined ? given : undefined;
   const agent = assertPresent(context.state.agents.get(task.agentId), 'the agent of a live task must exist');
   if (!task.isTerminal) {
     const kills = agent.pendingKills.get(frameworkId) ?? new Map();
-    agent.pendingKills.set(frameworkId, kills.set(task.id, kill_policy));
+    agent.pendingKills.set(frameworkId, kills.set(task.id, { kill_policy, cause }));
     context.taskEvidence.onKill(task, kill_policy?.grace_period, context.now.unixMs);
   }
   const { framework_id, task_id } = taskReference(task);
-  if (sendToAgent(context, agent, { kill_task: { framework_id, task_id, kill_policy } })) return;
+  if (sendToAgent(context, agent, { kill_task: { framework_id, task_id, kill_policy, cause } })) return;
   const fields = { frameworkId, taskId: task.id, agentId: task.agentId };
   context.outbox.log('info', 'task kill deferred until the agent re-registers', fields);
 }
