@@ -2,7 +2,7 @@
 
 import type { ApiRequest } from '../api-request.js';
 import { waitForArchive } from '../archive-wait.js';
-import { pageReply } from '../native/pages.js';
+import { pageReply } from '../pages.js';
 import type { Reply } from '../reply.js';
 import { buildJobListEntry } from './jobs.js';
 import { VisibleQueue } from './queue.js';

@@ -7,8 +7,8 @@ import { measureTeamStorage, storageLimitOf } from '../../core/state/storage-usa
 import { hasSameSettings } from '../../core/storage/classes.js';
 import type { StorageClass } from '../../records/storage-classes.js';
 import type { ApiRequest } from '../api-request.js';
+import { pageReply } from '../pages.js';
 import { jsonReply, type Reply } from '../reply.js';
-import { pageReply } from './pages.js';
 import { defineRoute, type NativeRoute } from './route.js';
 import { submit } from './submit.js';
 

@@ -1,6 +1,6 @@
 /** Paginates a collection in key order. A cursor is an item's key, so it stays valid across changes and takeovers. */
-import { forEachInTimeSlices, toJsonArrayInTimeSlices } from '../in-slices.js';
-import type { Reply } from '../reply.js';
+import { forEachInTimeSlices, toJsonArrayInTimeSlices } from './in-slices.js';
+import type { Reply } from './reply.js';
 
 interface Collection<Item> {
   readonly items: Iterable<Item>;
