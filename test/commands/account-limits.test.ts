@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { CommandHost } from '../e2e/cli-process.js';
 import { waitForServicesApi } from '../e2e/services-fixture.js';
-import { mesoctlPath } from '../harness/process.mjs';
+import { mesoctlPath, until } from '../harness/process.mjs';
 import { endAllPrograms, PtyProgram } from '../harness/pty.js';
 import { schemaErrors } from '../harness/schemas.js';
 import { SecuredCluster } from '../harness/secured-cluster.js';
@@ -121,4 +121,44 @@ test('a role with --runs-only queues task launch within the limits, and refuses 
   await succeed('boss', 'quota set lab --account ann --no-runs-only');
   await succeed('ann', `task launch --file ${file}`);
   await succeed('ann', 'job stop --mine --yes');
+}, 300_000);
+
+test("a deleted account's work keeps its limits after a restart, and the next holder of its name does not get them", async () => {
+  await addAccount('cat', 'ml');
+  await succeed('boss', 'quota set ml --account cat --account-limit cpus=1');
+  await succeed('cat', 'job run finished --sandbox -- true');
+  await succeed('cat', 'job run -d sweep --cpus 1 --array 1-6 -- sleep 600');
+  await commands.run(['job', 'schedule', 'nightly', '--cron', '0 0 29 2 *', '--', 'true'], loginOf('cat'));
+  const task = (await succeed('cat', 'task launch -d -- sleep 600')).stdout.trim();
+  await untilQueue('ml', 'cat 1 account-limit');
+
+  const { stderr } = await succeed('boss', 'user delete cat --yes');
+  expect(
+    stderr
+      .replace(/sweep\/\w+/, 'sweep/RUN')
+      .trimEnd()
+      .split('\n'),
+  ).toEqual([
+    'This work of cat continues:',
+    '  run sweep/RUN, running',
+    '  job nightly, scheduled',
+    `  task ${task}, from task launch`,
+    'To stop it: mesoctl job stop --account cat --all',
+  ]);
+  await cluster.master.restart();
+  await waitForServicesApi(cluster.master);
+  await untilQueue('ml', 'cat 1 account-limit');
+
+  await addAccount('cat', 'ml');
+  await until('the new account can submit', async () => (await run('cat', 'job list')).status === 0, WAITING);
+  await succeed('cat', 'job run -d second --cpus 1.5 --array 1-2 -- sleep 600');
+  await untilQueue('ml', 'cat 1 account-limit', 'cat 2 none');
+
+  await succeed('boss', 'job stop --account cat --all --yes');
+  await untilQueue('ml');
+  expect(await json('job queue --launched')).toEqual([]);
+  expect(await json('job show nightly')).toMatchObject({ schedules: [{ enabled: false }] });
+  // Without work, no limits are retained.
+  await succeed('boss', 'user delete cat --yes');
+  expect((await succeed('boss', 'quota list')).stdout).not.toContain('cat');
 }, 300_000);

@@ -96,7 +96,7 @@ export class DependencyTracker {
   }
 
   /** Creates a run that waits for the job's active runs, unless such a run is already waiting. */
-  #startChild({ account, author, imageDigests, spec }: Job, host: JobSchedulerContext): void {
+  #startChild({ account, accountEpoch, author, imageDigests, spec }: Job, host: JobSchedulerContext): void {
     const live = [...this.table.liveOf(spec.id).values()];
     if (live.some((run) => run.isTriggered && isRunBlocked(run))) return;
     const blockedBy = live
@@ -107,6 +107,7 @@ export class DependencyTracker {
     const startBy = dueAt + spec.run.maxLaunchDelaySeconds * 1000;
     const run: Run = {
       ...newRun({ id: manualRunId(spec.id, dueAt, this.random), spec, imageDigests, account, dueAt, startBy }),
+      ...(accountEpoch !== undefined && { accountEpoch }),
       ...(author !== undefined && { author }),
       isTriggered: true,
       ...(blockedBy.length > 0 && { blockedBy, startBy: undefined }),

@@ -209,7 +209,8 @@ function putJob(
   if (errors.length > 0) return refuseInvalid(errors);
   // Enforce run limits only if the run spec changes, so that a job that predates a limit can still be suspended or
   // rescheduled.
-  const obstacle = findLimitObstacle(spec, owner, host);
+  const charged = { account: owner, ...host.runLimits.epochField(owner, owner === account ? undefined : before) };
+  const obstacle = findLimitObstacle(spec, host.runLimits.accountOf(charged), host);
   if (obstacle !== undefined && !isBackupJob(spec) && !isDeepEqual(before?.spec.run, spec.run))
     return refuse(422, `cannot store job "${spec.id}": ${obstacle}`);
   const author = authorOfDefinition(before, spec.run, account);
@@ -235,7 +236,7 @@ function putJob(
     version,
     serial,
     served: before?.served,
-    account: owner,
+    ...charged,
     ...authorField(author, owner),
     succeededParents,
     isTemporary,
@@ -321,9 +322,10 @@ function setPriority(job: Job, change: SetPriority, context: JobRequestContext):
   const { account, jobId, priority } = change;
   const { role } = job.spec.run;
   const runs = [...context.table.liveOf(jobId).values()];
+  const { runLimits } = context.host;
   const mayExceed = mayExceedMaximums(change);
-  const findExceeded = (owner?: string) => context.host.runLimits.findExceeded({ role, priority }, owner);
-  const overLimit = mayExceed ? undefined : runs.map((run) => findExceeded(run.account)).find(Boolean);
+  const findExceeded = (run: Run) => runLimits.findExceeded({ role, priority }, runLimits.accountOf(run));
+  const overLimit = mayExceed ? undefined : runs.map(findExceeded).find(Boolean);
   if (overLimit !== undefined) return refuse(422, `cannot change the runs of job "${jobId}": ${overLimit}`);
   const withPriority = (spec: JobSpec): JobSpec => ({ ...spec, run: { ...spec.run, priority } });
   const { isTemporary, submission } = job;
@@ -331,7 +333,7 @@ function setPriority(job: Job, change: SetPriority, context: JobRequestContext):
   const changed = withPriority(job.spec);
   // A job above its owner's limits could not be started again, so only its runs change then.
   const keepsJob =
-    mayExceed && runs.length > 0 && context.host.runLimits.findExceeded(changed.run, owner) !== undefined;
+    mayExceed && runs.length > 0 && runLimits.findExceeded(changed.run, runLimits.accountOf(job)) !== undefined;
   const result = keepsJob
     ? ({ type: 'job', job } as const)
     : putJob({ type: 'put-job', spec: changed, account, isTemporary, submission }, context, owner);
@@ -344,7 +346,7 @@ function setPriority(job: Job, change: SetPriority, context: JobRequestContext):
     if (run.spec.run.role !== job.spec.run.role || run.spec.run.priority === priority) continue;
     const spec = specs.get(run.spec) ?? withPriority(run.spec);
     specs.set(run.spec, spec);
-    const isExempt = findExceeded(run.account) !== undefined;
+    const isExempt = findExceeded(run) !== undefined;
     context.tracker.put(withExemption({ ...run, spec }, 'max_priority', isExempt), context.host);
   }
   return result;
@@ -472,6 +474,7 @@ function prepareRun(
           ...(isAutomatic && commandLineOf(own) !== commandLineOf(stored.run) && { hasOtherCommand: true }),
         },
     account,
+    ...host.runLimits.epochField(account),
     ...authorField(author, account),
     ...(isAttached === true ? { isAttached } : {}),
     leaseSeconds,

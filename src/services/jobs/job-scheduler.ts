@@ -290,7 +290,7 @@ export class JobScheduler implements JobSchedulerHooks {
 
   #serve(job: Job, first: number, host: JobSchedulerContext): void {
     const { nextDue } = this.#options;
-    const { account, author, spec } = job;
+    const { account, accountEpoch, author, spec } = job;
     const now = host.now.unixMs;
     const { next: nextDueAt, times } = listElapsedDueTimes(spec, first, now, nextDue);
     const { restoredAt = 0 } = host;
@@ -301,6 +301,7 @@ export class JobScheduler implements JobSchedulerHooks {
         spec,
         imageDigests: job.imageDigests,
         account,
+        ...(accountEpoch !== undefined && { accountEpoch }),
         ...(author !== undefined && { author }),
         dueAt: at,
         startBy: at + maxLatenessMs(schedule),

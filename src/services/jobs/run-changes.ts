@@ -111,8 +111,8 @@ function withMaxActive(run: Run, maxActive: number): Run {
   return { ...run, spec: { ...run.spec, run: { ...run.spec.run, array } } };
 }
 
-function findExceededTimeout({ account, spec }: Run, timeoutSeconds: number, host: JobSchedulerContext) {
-  return host.runLimits.findExceeded({ role: spec.run.role, timeoutSeconds }, account);
+function findExceededTimeout(run: Run, timeoutSeconds: number, { runLimits }: JobSchedulerContext) {
+  return runLimits.findExceeded({ role: run.spec.run.role, timeoutSeconds }, runLimits.accountOf(run));
 }
 
 function isRaise({ spec }: Run, timeoutSeconds: number): boolean {

@@ -6,6 +6,7 @@
  * A run that could not start even with the whole limit is *blocked*. It is admitted last, from the remaining budget.
  */
 import { toMilli } from '../../offers/resources/resource-value.js';
+import type { RunLimitTable } from '../core/model/run-limits.js';
 import type { JobSchedulerContext } from '../core/protocol/job-hooks.js';
 import { type ClusterCapacity, SCALAR_NAMES } from '../placement/capacity.js';
 import { resourceProfileOf } from '../placement/resource-profile.js';
@@ -60,6 +61,8 @@ const RECHECK_MS = 60_000;
 export class RunLimiter {
   readonly #accounts = new Map<string | undefined, Account>();
   readonly #changed = new Set<Account>();
+  /** The limits from which `#accounts` was built. */
+  #limits: RunLimitTable | undefined;
   #capacity: ClusterCapacity | undefined;
   #recheckAt = 0;
   #refusals = 0;
@@ -82,8 +85,9 @@ export class RunLimiter {
     const ready = Number(blocker === undefined && hasWaitingTask(run));
     const ofMembers = ready > 0 && run.members && countStartableMembers(run, this.table.members, host.now.unixMs);
     const counts = { live, ready, blocker, ...ofMembers };
+    this.#limits = host.runLimits;
     const needs = this.#needsOf(run, host);
-    const account = this.#accounts.get(run.account);
+    const account = this.#accounts.get(this.#keyOf(run));
     if (needs.length === 0 || account === undefined) {
       this.table.queue.update(run, counts, host);
       return;
@@ -112,7 +116,7 @@ export class RunLimiter {
 
   delete(run: Run): void {
     this.table.queue.delete(run.id);
-    const account = this.#accounts.get(run.account);
+    const account = this.#accounts.get(this.#keyOf(run));
     const entry = account?.entries.get(run.id);
     if (account === undefined || entry === undefined) return;
     charge(entry, -1);
@@ -120,7 +124,7 @@ export class RunLimiter {
     account.open.delete(entry);
     account.line.splice(account.line.indexOf(entry), 1);
     this.#changed.add(account);
-    if (account.entries.size === 0) this.#accounts.delete(run.account);
+    if (account.entries.size === 0) this.#accounts.delete(this.#keyOf(run));
   }
 
   /**
@@ -128,7 +132,7 @@ export class RunLimiter {
    * with identical requirements.
    */
   claimDecided(run: Run, isRefused: boolean): void {
-    const account = this.#accounts.get(run.account);
+    const account = this.#accounts.get(this.#keyOf(run));
     if (account === undefined || (!isRefused && account.entries.get(run.id)?.refusal === undefined)) return;
     const key = needsKeyOf(run);
     const refusal = isRefused ? ++this.#refusals : undefined;
@@ -183,7 +187,13 @@ export class RunLimiter {
     this.table.queue.update(run, counts.ready === 0 ? counts : { ...counts, ready: admitted, blocker }, host);
   }
 
-  #needsOf({ account: name, spec: { run } }: Run, host: JobSchedulerContext): Entry['needs'] {
+  /** A deleted account's runs have budgets apart from those of the next holder of its name. */
+  #keyOf(run: Run): string | undefined {
+    return this.#limits?.accountOf(run);
+  }
+
+  #needsOf(owned: Run, host: JobSchedulerContext): Entry['needs'] {
+    const [name, { run }] = [this.#keyOf(owned), owned.spec];
     return host.runLimits.of(run.role, name).flatMap(({ account_limit, role }) =>
       SCALAR_NAMES.flatMap((resource) => {
         const limit = account_limit?.[resource]?.value;

@@ -45,7 +45,7 @@ const RECONCILIATION_MS = 60_000;
 /** Applies the defaults and maximums of the run limits to a waiting run. Returns members and other runs unchanged. */
 export function withRunLimits(run: Run, { runLimits }: JobSchedulerContext): Run {
   const isLimited = run.state === 'waiting' && run.index === undefined;
-  const spec = isLimited ? runLimits.apply(run.spec, run.account, run.exemptions) : run.spec;
+  const spec = isLimited ? runLimits.apply(run.spec, runLimits.accountOf(run), run.exemptions) : run.spec;
   return spec === run.spec ? run : { ...run, spec };
 }
 

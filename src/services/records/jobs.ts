@@ -28,6 +28,11 @@ export interface Job {
   readonly succeededParents?: readonly string[] | undefined;
   /** The account that last changed the job. Runs that a schedule or the parents start are charged to it. */
   readonly account?: string | undefined;
+  /**
+   * Distinguishes the holders of the name `account`: when the latest earlier holder with retained run limits was
+   * deleted, in Unix ms. Undefined if there was none.
+   */
+  readonly accountEpoch?: number | undefined;
   /** The account that last changed what the job executes, if that is not `account`. Read it with `authorOf`. */
   readonly author?: string | undefined;
   /** True if the job is archived a day after its last run. A new definition clears it. Releases before 0.3.0 ignore it. */
@@ -87,6 +92,7 @@ export interface Run {
    * created.
    */
   readonly account?: string | undefined;
+  readonly accountEpoch?: Job['accountEpoch'];
   /** The account that specified everything that the run executes, if that is not `account`. Read it with `authorOf`. */
   readonly author?: string | undefined;
   /**

@@ -153,7 +153,9 @@ test.each(['ann', 'sso/ann'])('deleting the account %s removes the grants to its
     { members: { view: ['bob'] } },
   ]);
   expect(findProvider(records)).toMatchObject({ admin: ['bob'], operate: ['bob'], view: ['bob'] });
-  expect(readRunLimits(records)).toMatchObject([{ account: 'bob' }]);
+  expect(readRunLimits(records).map(({ account }) => account)).toEqual(
+    [`${name} (deleted 1970-01-01T00:00:00.000Z)`, 'bob'].sort(),
+  );
 });
 
 test.each([

@@ -4,6 +4,7 @@
  */
 import type { StoredUser } from '../../../wire/gen/mesoctl-security.js';
 import type { Team } from '../../../wire/gen/mesoctl-teams.js';
+import { formatDeletedAccount, parseDeletedAccount } from '../../../wire/run-limits.js';
 import type { RecordStore, RecordValue } from '../registry/record-store.js';
 import { readRunLimits, toRunLimitsRecord } from '../registry/run-limit-records.js';
 import { planDisowning } from '../secrets/secret-records.js';
@@ -46,6 +47,19 @@ export function planAccountDeletion(records: Records, { account, user: { name } 
     changes.push(PROVIDER_RECORDS.record(PROVIDER_ID, { ...provider, admin, operate, view }));
   }
   return changes;
+}
+
+/** Copies an account's run limits to a name that only its remaining work uses. Commit them with its deletion. */
+export function planRetainedLimits(records: Records, name: string, nowMs: number): RecordValue[] {
+  const all = readRunLimits(records);
+  // The scheduler orders the holders of a name by this time, so it must increase even if the clock was set back.
+  const deletedAtMs = all
+    .map(({ account }) => parseDeletedAccount(account))
+    .reduce((at, earlier) => (earlier?.name === name ? Math.max(at, earlier.deletedAtMs + 1) : at), nowMs);
+  const account = formatDeletedAccount(name, deletedAtMs);
+  return all.flatMap((limits) =>
+    limits.account === name ? toRunLimitsRecord({ ...limits, account, runs_only: undefined }) : [],
+  );
 }
 
 /** Returns the principal under which an account owns store namespaces. It differs for each holder of the name. */

@@ -2,14 +2,15 @@
  * Applies the run limits configured on the masters (docs/reference/jobs.md#run-limits). A run is subject to the limits of its
  * role and of all ancestor roles. Pure.
  */
+import { groupBy } from '../../../base/group-by.js';
 import { formatDuration } from '../../../base/text/duration.js';
 import { formatAmount } from '../../../offers/resources/amount-text.js';
 import { toMilli } from '../../../offers/resources/resource-value.js';
 import { parentRole } from '../../../offers/resources/roles.js';
 import type { RunLimits } from '../../../wire/gen/mesoctl-claims.js';
-import { runLimitsId } from '../../../wire/run-limits.js';
+import { parseDeletedAccount, runLimitsId } from '../../../wire/run-limits.js';
 import { SCALAR_NAMES } from '../../placement/capacity.js';
-import type { RunMaximum } from '../../records/jobs.js';
+import type { Job, RunMaximum } from '../../records/jobs.js';
 import type { JobSpec, RunSpec } from '../../spec/job-spec.js';
 import { priorityOf } from '../../spec/priority.js';
 
@@ -25,9 +26,33 @@ export class RunLimitTable {
   readonly #byId: ReadonlyMap<string, RunLimits>;
   /** Cached results of `apply`. Runs must keep sharing one spec object, because placement caches by identity. */
   readonly #applied = new WeakMap<JobSpec, { readonly account: string | undefined; readonly spec: JobSpec }>();
+  /** The deleted holders of each account name whose limits are retained, earliest first. */
+  readonly #deleted: ReadonlyMap<
+    string,
+    readonly { readonly account?: string | undefined; readonly deletedAtMs: number }[]
+  >;
 
   constructor(readonly all: readonly RunLimits[] = []) {
     this.#byId = new Map(all.map((limits) => [runLimitsId(limits), limits]));
+    const deleted = all.flatMap(({ account }) => {
+      const parsed = parseDeletedAccount(account);
+      return parsed === undefined ? [] : { ...parsed, account };
+    });
+    this.#deleted = groupBy(
+      deleted.sort((a, b) => a.deletedAtMs - b.deletedAtMs),
+      ({ name }) => name,
+    );
+  }
+
+  /** Returns the field `accountEpoch` for work of the present holder of the name, or for that of the holder of `job`. */
+  epochField(account: string | undefined, job?: Job): Pick<Job, 'accountEpoch'> {
+    const accountEpoch = job ? job.accountEpoch : this.#deleted.get(account ?? '')?.at(-1)?.deletedAtMs;
+    return accountEpoch === undefined ? {} : { accountEpoch };
+  }
+
+  /** Returns the account whose limits apply to a job or run. That is not `account` if its holder has been deleted since. */
+  accountOf({ account, accountEpoch = -1 }: Pick<Job, 'account' | 'accountEpoch'>): string | undefined {
+    return this.#deleted.get(account ?? '')?.find(({ deletedAtMs }) => deletedAtMs > accountEpoch)?.account ?? account;
   }
 
   /** Returns the account's limits in the role and in its ancestors, nearest first. */
