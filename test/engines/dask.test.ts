@@ -152,7 +152,7 @@ describe('a Dask cluster', { timeout: TIMEOUT_MS }, () => {
     await expectNothingLeft();
   });
 
-  test('replaces one stopped run, and fails if the whole job is stopped', async () => {
+  test('replaces stopped runs, even if the whole job is stopped', async () => {
     await serve(start('stopped'), { stop: () => cluster.output('admin', 'job', 'stop', 'session', '--yes') });
     await expectNothingLeft();
   });

@@ -274,14 +274,17 @@ def taken_name() -> None:
 
 
 def stopped() -> None:
-    with MesoctlCluster(3, cpus=2, name="session", **SETTINGS) as cluster:
+    with MesoctlCluster(3, cpus=2, name="session", **SETTINGS) as cluster, Client(cluster) as client:
         cluster.wait_for_workers(2, TIMEOUT)
         [waiting] = runs(cluster, "waiting")
         mesoctl.connect().get_run(waiting).stop()
         until(lambda: runs(cluster, "waiting"))
+        earlier = set(client.scheduler_info()["workers"])
         request("stop")
-        check.assertRaisesRegex(mesoctl.MesoctlError, "stopped all runs", cluster.wait_for_workers, 3, TIMEOUT)
-        check.assertEqual(len(runs(cluster, "stopped", "waiting", "starting", "running")), 4)
+        until(lambda: len(runs(cluster, "stopped")) == 4)
+        until(lambda: len(client.scheduler_info()["workers"].keys() - earlier) == 2)
+        until(lambda: runs(cluster, "waiting"))
+        check.assertEqual(client.submit(abs, -7).result(TIMEOUT), 7)
 
 
 def serve_all_but_second_request(host: str) -> str:

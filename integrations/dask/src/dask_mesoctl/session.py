@@ -22,8 +22,6 @@ _MAX_WAITING = 50
 _POLL_SECONDS = 1
 _WAIT_WARNING_SECONDS = 5
 _CONNECT_TIMEOUT_SECONDS = 180
-# `mesoctl job stop` sends one request for each run, so the others may still be on their way.
-_STOP_DELAY_SECONDS = 3
 _log = logging.getLogger("dask_mesoctl")
 
 
@@ -158,12 +156,6 @@ class Session:
                 )
             case "starting" | "running" | "connected":
                 return True
-            case "stopped" if seconds < _STOP_DELAY_SECONDS:
-                return True
-            case "stopped" if all(_was_stopped_by_user(other.run) for other in self._workers.values()):
-                message = f"A user has stopped all runs of job {self.job.name}. Create a new MesoctlCluster."
-                self._fail(mesoctl.MesoctlError(message, code="TASK_FAILED", details={"verdict": verdict}))
-                return False
             case _:
                 cause = verdict["message"]
         if not worker.has_connected and worker.state != "stopped":
@@ -215,10 +207,3 @@ class Session:
         if not self.error:
             self.error = error
             _log.error("Dask cluster %s has failed: %s", self.job.name, error)
-
-
-def _was_stopped_by_user(run: mesoctl.Run) -> bool:
-    """Also true during the grace period. If other jobs depend on a job, the expiry of its lease only stops its runs."""
-    report = run.report()
-    is_stopped = report["state"] == "stopped" or any(task["state"] == "stopping" for task in report["tasks"])
-    return is_stopped and not report.get("lease_expired")
