@@ -28,6 +28,8 @@ export interface LeaseOptions {
   readonly signal?: AbortSignal | undefined;
   /** Called after each failed attempt with the reason: another process holds the lease, or no master can grant it. */
   readonly onWaiting?: ((reason: MesoError) => void) | undefined;
+  /** Called before each attempt. If the returned signal aborts, the next attempt follows without the usual pause. */
+  readonly retrySignal?: (() => AbortSignal) | undefined;
   /**
    * Returns a grace period of 0 to 30,000 ms, which lets the lease survive process pauses. For that long beyond the
    * TTL, the leader keeps the lease and this process waits for a renewal. `lost` may then abort only after another
@@ -78,6 +80,7 @@ export async function acquireLease(source: LeaseSource, name: string, options: L
   for (;;) {
     signal.throwIfAborted();
     const sentAt = clock.now();
+    const retry = options.retrySignal?.();
     try {
       const { lease } = await client.callExtension(call, { signal, timeoutMs: ttlMs * SAFE_TTL_FRACTION });
       if (lease === undefined) throw new MesoError('PROTOCOL', "the master's response to LEASE_TAKE has no lease");
@@ -88,7 +91,7 @@ export async function acquireLease(source: LeaseSource, name: string, options: L
       if (!isRetryable(error)) throw error;
       onWaiting?.(error);
     }
-    await pause(ACQUIRE_RETRY_MS, signal);
+    await pause(ACQUIRE_RETRY_MS, retry === undefined ? signal : AbortSignal.any([signal, retry]));
   }
 }
 

@@ -217,9 +217,24 @@ export class Store implements StoreClient {
   }
 
   async holderOf(name: string): Promise<LeaseHolder | undefined> {
+    const lease = await this.readLease(name);
+    return lease && { holder: lease.holder, value: lease.value };
+  }
+
+  /** Like `holderOf`, with the lease's fencing token. */
+  async readLease(name: string): Promise<(LeaseHolder & { readonly token: number }) | undefined> {
     const { namespace } = this.#options;
     const { lease } = await this.#callWithRetry({ type: 'LEASE_GET', lease_get: { namespace, name } });
-    return lease && { holder: lease.holder, value: lease.value ?? '' };
+    return lease && { holder: lease.holder, value: lease.value ?? '', token: Number(lease.token) };
+  }
+
+  /**
+   * Ends the lease of another process, unless the lease has a newer token. If that process still runs, it notices at its
+   * next renewal, so this is safe only if all its writes carry the lease.
+   */
+  async revokeLease(name: string, token: number): Promise<void> {
+    const { namespace } = this.#options;
+    await this.#callWithRetry({ type: 'LEASE_RELEASE', lease_release: { namespace, name, token } });
   }
 
   /** Aborts pending calls and releases leases. */

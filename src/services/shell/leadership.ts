@@ -2,6 +2,7 @@
  * Leader election among services processes. The lease holder schedules; standbys track its address to forward requests.
  * Invariant: `lead` starts only while this process holds the lease. It keeps running after the process was paused; if
  * another process acquired the lease meanwhile, the masters reject this process's writes, launches and renewals.
+ * That makes it safe for a standby to revoke the lease of a process that it has seen exit, even by mistake.
  */
 
 import { BackOff, nextBackoffMs } from '../../base/backoff.js';
@@ -11,12 +12,13 @@ import { systemClock } from '../../base/system/clock.js';
 import type { Logger } from '../../base/system/logger.js';
 import { pause } from '../../base/system/pause.js';
 import { systemRandom } from '../../base/system/random.js';
-import type { Lease, StoreClient } from '../../client/store.js';
+import type { Lease, Store } from '../../client/store.js';
 import { type Address, formatAddress, parseAddress } from '../../net/address.js';
 import { freeEndedTerm, pauseGraceMs, usedHeapMb } from './heap-size.js';
+import { waitForExit } from './process-watch.js';
 
 export interface LeadershipOptions {
-  readonly store: Pick<StoreClient, 'holderOf' | 'lease'>;
+  readonly store: Pick<Store, 'lease' | 'readLease' | 'revokeLease'>;
   /** This process's name as lease holder. It is stable across restarts. */
   readonly holder: string;
   /** The advertised address of this process's HTTP server. */
@@ -48,6 +50,9 @@ export class Leadership {
   #holder: Address | undefined;
   /** When the masters last confirmed the lease holder, in monotonic ms. */
   #confirmedAtMs = Number.NEGATIVE_INFINITY;
+  /** The lease whose holder is watched for its exit. */
+  #watched: { readonly token: number; readonly ended: AbortController } | undefined;
+  #revoked = new AbortController();
 
   constructor(options: LeadershipOptions) {
     this.#options = options;
@@ -111,6 +116,7 @@ export class Leadership {
     return store.lease(NAME, {
       ttlMs: this.#ttlMs,
       graceMs: pauseGraceMs,
+      retrySignal: () => this.#revoked.signal,
       value: formatAddress(address),
       holder,
       signal,
@@ -119,6 +125,7 @@ export class Leadership {
 
   async #lead(lease: Lease): Promise<void> {
     this.#isLeading = true;
+    this.#watchExit(undefined);
     try {
       await this.#options.lead(lease);
     } finally {
@@ -144,14 +151,35 @@ export class Leadership {
     while (!signal.aborted) {
       if (!this.#isLeading)
         try {
-          const found = await store.holderOf(NAME);
+          const found = await store.readLease(NAME);
           const address = found && found.holder !== self ? parseAddress(found.value) : undefined;
           this.#holder = isRejection(address) ? undefined : address;
           this.#confirmedAtMs = systemClock.now().monotonicMs;
+          this.#watchExit(found && this.holder && { address: this.holder, token: found.token });
         } catch {
           // The last known holder stays in use during a short election.
         }
       await pause(POLL_INTERVAL_MS, signal);
     }
+  }
+
+  #watchExit(lease: { readonly address: Address; readonly token: number } | undefined): void {
+    if (lease?.token === this.#watched?.token) return;
+    this.#watched?.ended.abort();
+    this.#watched = undefined;
+    if (lease === undefined) return;
+    const ended = new AbortController();
+    this.#watched = { token: lease.token, ended };
+    void this.#revokeAfterExit(lease.address, lease.token, AbortSignal.any([ended.signal, this.#options.signal]));
+  }
+
+  /** Never rejects. If the holder only falls silent, or the call fails, the lease expires after its TTL. */
+  async #revokeAfterExit(address: Address, token: number, signal: AbortSignal): Promise<void> {
+    if (!(await waitForExit(address, signal))) return;
+    const { logger, store } = this.#options;
+    logger.info({ address: formatAddress(address) }, 'the active services scheduler has exited; revoking its lease');
+    await store.revokeLease(NAME, token).catch(() => undefined);
+    this.#revoked.abort();
+    this.#revoked = new AbortController();
   }
 }

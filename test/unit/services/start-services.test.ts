@@ -8,7 +8,7 @@ import { type ServicesOptions, startServices } from '../../../src/services/main.
 const store = {
   lease: (_name: string, { signal }: { readonly signal?: AbortSignal }) =>
     new Promise((_, reject) => signal?.addEventListener('abort', () => reject(signal.reason))),
-  holderOf: () => Promise.resolve(undefined),
+  readLease: () => Promise.resolve(undefined),
 } as unknown as Store;
 
 function start(over: Pick<ServicesOptions, 'isPortWanted' | 'port'>) {
