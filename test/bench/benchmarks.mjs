@@ -10,6 +10,7 @@ export const BENCHMARKS = {
   'allocator-pairs': { summary: "The allocator's CPU time, beside that of another checkout" },
   'array-tasks': { summary: 'Short batch tasks, beside Slurm, Nomad and HyperQueue' },
   'cold-pull': { summary: 'Pulling a large image, beside containerd' },
+  failover: { summary: 'A new app after the loss of the active master, beside another build' },
   'finished-submissions': { summary: 'Job lists and a takeover, with 1,000 and 30,000 finished submissions' },
   'large-list': { summary: '`task list` in a large cluster' },
   'large-state': { summary: '/state and GET_STATE in a large cluster' },
