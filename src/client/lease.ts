@@ -2,7 +2,7 @@
  * Acquires and renews a lease, which the masters grant to one of several competing processes.
  *
  * Invariants:
- * - `lost` aborts before another process can acquire the lease, unless the holder has set `graceMs`.
+ * - `lost` aborts before another process can acquire the lease, unless the holder has set `graceMs` or the lease is revoked.
  * - The TTL is measured from when the call was sent, and only 80% of it is used, to allow for clock drift.
  * - Reading `lost` checks the clock, so a process that was paused notices the expiry. A machine suspend shows only in
  *   the wall clock, so the larger of the wall and monotonic elapsed times applies.
@@ -46,8 +46,9 @@ export interface Lease {
   readonly lost: AbortSignal;
   /**
    * Resolves to true once it is certain that the lease was held at the time of this call, or to false if it is lost.
+   * That follows from the TTL, unless the lease was revoked. With `renew`, the masters are asked instead.
    */
-  confirm(): Promise<boolean>;
+  confirm(options?: { readonly renew?: boolean }): Promise<boolean>;
   /** Releases the lease, so that another process can acquire it immediately. */
   release(): Promise<void>;
 }
@@ -138,10 +139,12 @@ class HeldLease implements Lease {
     return this.#lost.signal;
   }
 
-  async confirm(): Promise<boolean> {
+  async confirm({ renew = false } = {}): Promise<boolean> {
     const calledAtMs = this.#source.clock.now().monotonicMs;
-    while (!this.lost.aborted && this.#leftMs <= 0 && this.#since.monotonicMs <= calledAtMs)
-      await this.#changed.promise;
+    const isInDoubt = () =>
+      renew ? this.#since.monotonicMs < calledAtMs : this.#leftMs <= 0 && this.#since.monotonicMs <= calledAtMs;
+    if (renew) void this.#renew(calledAtMs + this.#ttlMs * RENEW_TTL_FRACTION, this.#graceMs?.());
+    while (!this.lost.aborted && isInDoubt()) await this.#changed.promise;
     return !this.lost.aborted;
   }
 

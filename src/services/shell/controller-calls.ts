@@ -41,7 +41,7 @@ export class ControllerCalls {
     const timer = setTimeout(release, SLOW_CALL_MS);
     try {
       // A plugin cannot check the lease, as the masters do for every other change.
-      const mayChange = async () => (await lease.confirm()) && !signal.aborted;
+      const mayChange = async () => (await lease.confirm({ renew: true })) && !signal.aborted;
       const { callController } = await import('../../csi/call-controller.js');
       return await callController(call, { ...this.options, mayChange });
     } finally {

@@ -2,7 +2,8 @@
  * Leader election among services processes. The lease holder schedules; standbys track its address to forward requests.
  * Invariant: `lead` starts only while this process holds the lease. It keeps running after the process was paused; if
  * another process acquired the lease meanwhile, the masters reject this process's writes, launches and renewals.
- * That makes it safe for a standby to revoke the lease of a process that it has seen exit, even by mistake.
+ * A standby may therefore revoke the lease of a process that seems to have exited. If it has not, that process answers
+ * reads from its old state until its next renewal.
  */
 
 import { BackOff, nextBackoffMs } from '../../base/backoff.js';

@@ -10,8 +10,8 @@ const CONNECT_TIMEOUT_MS = 5_000;
 
 /**
  * Keeps a silent connection to the port. Resolves with true once the peer has closed it and refuses the next one, and
- * with false if `signal` aborts. Only both facts together count: a server also closes idle connections, and a firewall
- * can refuse new ones. A machine that is cut off or hangs shows neither.
+ * with false if `signal` aborts. A machine that is cut off or hangs shows neither. A firewall that has always refused
+ * the port does not count, but one that starts to do so looks like an exit when the server next closes the idle connection.
  */
 export async function waitForExit(address: Address, signal: AbortSignal): Promise<boolean> {
   /** The IP address and port that accepted the previous connection. */

@@ -146,6 +146,16 @@ describe('a lease', () => {
     expect(lost.aborted).toBe(true);
   });
 
+  test.each([
+    ['held', () => Promise.resolve(given(1)), true],
+    ['revoked', refused, false],
+  ])('is found %s within its TTL by a confirmation that renews it', async (_, renew, isHeld) => {
+    const { lease } = take(({ lease_take }) => (lease_take?.token === undefined ? Promise.resolve(given(1)) : renew()));
+    const held = await lease;
+    await vi.advanceTimersByTimeAsync(10);
+    expect([await held.confirm(), await held.confirm({ renew: true })]).toEqual([true, isHeld]);
+  });
+
   describe('with a grace period', () => {
     test.each([
       ['confirmed', () => Promise.resolve(given(1)), true],
