@@ -36,7 +36,9 @@ function prepareTree(tree, commit) {
   }
   execFileSync('tar', ['-xf', archive, '--exclude=bin/run.js', '--exclude=vitest.config.ts'], { cwd: tree });
   execFileSync(process.execPath, ['tools/build.mjs'], { cwd: root, stdio: 'inherit' });
-  for (const name of PROGRAM) cpSync(join(root, name), join(tree, name), { recursive: true, preserveTimestamps: true });
+  // A running command may replace files of the code cache during the copy.
+  const options = { recursive: true, preserveTimestamps: true, filter: (path) => !path.endsWith('/.code-cache') };
+  for (const name of PROGRAM) cpSync(join(root, name), join(tree, name), options);
   symlinkSync(join(root, 'node_modules'), join(tree, 'node_modules'));
   const config = JSON.stringify(join(root, 'tools/test/released-config.mjs'));
   writeFileSync(

@@ -68,7 +68,7 @@ function expectSuccess(args: Words, { status, stderr, stdout }: Result): string 
 }
 
 beforeAll(() => {
-  const leftOut = ['dist/supervisor', 'dist/test'].map((name) => join(projectRoot, name));
+  const leftOut = ['dist/supervisor', 'dist/test', 'dist/.code-cache'].map((name) => join(projectRoot, name));
   for (const name of ['bin', 'dist', 'package.json', 'oclif.manifest.json'])
     cpSync(join(projectRoot, name), join(root, name), { recursive: true, filter: (path) => !leftOut.includes(path) });
 });

@@ -11,9 +11,9 @@ export async function copyCheckout(directory: string): Promise<void> {
     mkdirSync(join(directory, folder), { recursive: true });
     await execa('cp', ['-a', '--', ...names, join(directory, folder)], { cwd: join(projectRoot, folder) });
   };
-  // Concurrent tests create and delete files in .cache, dist/test and the hidden folders of node_modules.
+  // Concurrent tests create and delete files in .cache, dist/test, dist/.code-cache and the hidden folders of node_modules.
   await copy('.', ['.git', '.cache', 'coverage', 'dist', 'node_modules', 'release']);
-  await copy('dist', ['test']);
+  await copy('dist', ['test', '.code-cache']);
   mkdirSync(join(directory, 'node_modules'));
   for (const name of readdirSync(join(projectRoot, 'node_modules')))
     if (name === '.bin' || !name.startsWith('.'))

@@ -42,14 +42,21 @@ export function declareNpmTests(
     await annotate((await mesoctl('--version')).stdout);
   });
 
+  test('has written a code cache for the commands that it ran', () => {
+    assert.ok(existsSync(join(installed, 'dist/.code-cache/cli-main.code')));
+  });
+
   test('runs full-screen top', () => checkFullScreenTop(join(prefix, 'bin/mesoctl'), { PATH: path }));
 
   test('contains no sources or build files, and every page that a page links to', async ({ annotate }) => {
     const names = (readdirSync(installed, { recursive: true }) as string[]).filter(
       (name) => !name.startsWith('node_modules'),
     );
+    // The installation has gained a code cache since it was unpacked.
+    const packed = await execa('tar', ['-tzf', release().file(`mesoctl-${release().version}.tgz`)], { lines: true });
+    const shipped = packed.stdout.map((name) => name.replace(/^package\//, ''));
     assert.deepEqual(
-      names.filter((name) => /\.(map|c|h|code|tsbuildinfo)$|^dist\/test|^src\/.*\.tsx?$/.test(name)),
+      shipped.filter((name) => /\.(map|c|h|code|tsbuildinfo)$|^dist\/test|^src\/.*\.tsx?$/.test(name)),
       // Users compile this example themselves.
       ['examples/mpi/allreduce.c'],
     );

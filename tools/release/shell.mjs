@@ -47,7 +47,7 @@ export function copy(from, to, filter) {
 /** Returns the sorted relative paths of all regular files under `directory`. */
 export function listFiles(directory) {
   const names = readdirSync(directory, { recursive: true });
-  return names.filter((name) => lstatSync(join(directory, name)).isFile()).sort();
+  return names.filter((name) => lstatSync(join(directory, name), { throwIfNoEntry: false })?.isFile()).sort();
 }
 
 /** Normalizes the tree's timestamps and permissions, for reproducible builds. */

@@ -17,7 +17,7 @@ import {
   statSync,
   writeFileSync,
 } from 'node:fs';
-import { isAbsolute, join } from 'node:path';
+import { dirname, isAbsolute, join } from 'node:path';
 import { crc32 } from 'node:zlib';
 
 export interface CachedFile {
@@ -56,8 +56,9 @@ export function findCacheDirectories(dist: string, env: NodeJS.ProcessEnv): Cach
   const { HOME: home = '', XDG_CACHE_HOME: cacheHome = '' } = env;
   const name = `mesoctl/code-${crc32(dist).toString(16)}`;
   if (isOwnDirectory(cacheHome)) return { own: join(cacheHome, name), shared };
-  // After `sudo -E`, the home directory is another user's.
-  return { own: cacheHome === '' && isOwnDirectory(home) ? join(home, '.cache', name) : undefined, shared };
+  // A task's sandbox is used once, and has a disk limit. After `sudo -E`, the home directory is another user's.
+  const usesHome = cacheHome === '' && home !== env.MESOS_SANDBOX && isOwnDirectory(home);
+  return { own: usesHome ? join(home, '.cache', name) : undefined, shared };
 }
 
 function isOwnDirectory(path: string): boolean {
@@ -75,7 +76,7 @@ function isOwnDirectory(path: string): boolean {
 export function readCodeCache({ own, shared }: CacheDirectories, name: string): CodeCache {
   for (const directory of new Set([own ?? shared, shared]))
     try {
-      const bytes = isTrusted(lstatSync(directory)) ? readTrusted(directory, name) : undefined;
+      const bytes = isTrustedDirectory(directory, shared) ? readTrusted(directory, name) : undefined;
       if (bytes !== undefined) return decode(bytes);
     } catch {
       // The cache is missing, unreadable or damaged.
@@ -91,6 +92,11 @@ function readTrusted(directory: string, name: string): Buffer | undefined {
   } finally {
     closeSync(file);
   }
+}
+
+/** Whoever can change the parent of the shared directory can also change the program, so only a user's parent is checked. */
+function isTrustedDirectory(directory: string, shared: string): boolean {
+  return isTrusted(lstatSync(directory)) && (directory === shared || isTrusted(lstatSync(dirname(directory))));
 }
 
 /** A symbolic link is never trusted, because its mode lets everyone write. */
@@ -115,7 +121,7 @@ export function writeCodeCache({ own, shared }: CacheDirectories, name: string, 
   const temporary = join(own, `${name}.${process.pid}`);
   try {
     mkdirSync(own, { recursive: true, mode: own === shared ? 0o755 : 0o700 });
-    if (!isTrusted(lstatSync(own))) return;
+    if (!isTrustedDirectory(own, shared)) return;
     const file = openSync(temporary, 'wx', 0o644);
     try {
       writeFileSync(file, encode(create()));

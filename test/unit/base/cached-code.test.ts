@@ -137,6 +137,19 @@ it("a user who does not own the program reads its cache, and adds to it in the u
   expect(readFileSync(cacheFile)).toEqual(shared);
 });
 
+it("a user's cache is not loaded through a replaced parent directory", () => {
+  giveProgramAway();
+  run();
+  replaceByLink(join(home, '.cache/mesoctl'));
+  expect(run()).toEqual(COMPILED);
+});
+
+it("a task's sandbox gets no cache", () => {
+  giveProgramAway();
+  run({ env: { HOME: home, MESOS_SANDBOX: home } });
+  expect(readdirSync(home)).toEqual([]);
+});
+
 it('XDG_CACHE_HOME replaces the home directory', () => {
   giveProgramAway();
   const env = { HOME: home, XDG_CACHE_HOME: root };
