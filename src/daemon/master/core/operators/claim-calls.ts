@@ -12,6 +12,7 @@ import type { Claim, ClaimStatus, ReleaseClaim } from '../../../../wire/gen/meso
 import { validateOfferConstraints } from '../../../../wire/validation/offer-constraints.js';
 import { releaseClaim, setClaim } from '../claims/lifecycle.js';
 import { applyTaskPriorities, preemptForClaim } from '../claims/preemption.js';
+import { validateRunsOnly } from '../frameworks/runs-only.js';
 import { type ClaimRecord, claimKeyOf } from '../model/claim.js';
 import type { FrameworkRecord } from '../model/framework.js';
 import type { MasterEvent } from '../protocol.js';
@@ -19,7 +20,6 @@ import { describeClaim, listKept } from '../read/claims.js';
 import { listLaunchedTasks } from '../read/launched-tasks.js';
 import type { Context } from '../step/context.js';
 import { validateFrameworkPrincipal } from '../validation/authorization.js';
-import { validateRunsOnly } from '../validation/runs-only.js';
 import { ViewAuthorizer } from '../validation/view-authorizer.js';
 
 type CallEvent = Extract<MasterEvent, { kind: 'extension-call' }>;

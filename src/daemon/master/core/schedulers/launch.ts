@@ -14,6 +14,7 @@ import { listDriverVolumeUses } from '../driver-volumes.js';
 import { sendToAgent } from '../events/agent.js';
 import { sendStatusUpdate } from '../events/framework.js';
 import { publishChange } from '../events/publish.js';
+import { validateRunsOnly } from '../frameworks/runs-only.js';
 import { countOperation } from '../metrics/framework-counts.js';
 import { ExecutorRecord } from '../model/agent-allocation.js';
 import type { FrameworkRecord } from '../model/framework.js';
@@ -25,7 +26,6 @@ import { buildMasterTaskStatus, type MasterTaskStatusFields } from '../tasks/sta
 import { addExecutor, addTaskWithoutAccounting } from '../tasks/tasks.js';
 import { authorizeLaunch } from '../validation/authorization.js';
 import type { NormalizedTask } from '../validation/normalization.js';
-import { validateRunsOnly } from '../validation/runs-only.js';
 import { validateLaunch } from '../validation/task.js';
 import type { AcceptCallContext } from './accept-scope.js';
 import { validateAgentSupport, withDefaultHostUser } from './docker-semantics.js';
