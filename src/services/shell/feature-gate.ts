@@ -118,7 +118,7 @@ export class FeatureGate {
    */
   checkJobChange(change: JobChange, pending?: JobSpec): PendingCheck | undefined {
     const id = jobIdInChange(change);
-    const before = this.#options.machine.jobs.jobs.get(id)?.spec;
+    const before = this.#options.machine.jobs.findJob(id)?.spec;
     const used = before === undefined ? [] : newFeaturesOfJob(before);
     const added = featuresOfJobChange(change, pending ?? before).filter((name) => !used.includes(name));
     return added.length === 0 ? undefined : this.#checkMasters(id, added);

@@ -239,7 +239,7 @@ export class RequestDispatcher implements ActiveScheduler {
 
   #validateJobChange(change: JobChange): string | undefined {
     const id = jobIdInChange(change);
-    const stored = this.jobs.jobs.get(id)?.spec.run;
+    const stored = this.jobs.findJob(id)?.spec.run;
     if (change.type !== 'put-job') {
       // Measure only the overrides. A definition in `spec` is measured separately, by a dry run of `put-job`.
       const overrides = { ...change, spec: undefined };

@@ -43,6 +43,13 @@ it('explains an archived job, and retries its failed indexes', async () => {
   expect((await get('/mesoctl/v1/jobs')).json.jobs).toMatchObject([{ spec: { id: job } }]);
 });
 
+it('refuses a run of an archived job that uses a feature which a master lacks', async () => {
+  const { as, job, masters } = await startOnMonday();
+  masters.push({ name: 'm2', features: 6 });
+  const { status, text } = await as('ann').ask('POST', 'runs', { job, paused: true });
+  expect([status, text]).toEqual([409, expect.stringContaining('m2')]);
+});
+
 it('forgets a job after 30 days', async () => {
   const { get, job, wait } = await startOnMonday();
   wait(28 * 24);
