@@ -62,7 +62,9 @@ function selectRun(target: string, { runs, spec: { id } }: JobReport, { index, r
 
 export function hasStarted(run: Run): boolean {
   const { members, startedAt, state } = run;
-  if (members === undefined) return lastTaskOf(run) !== undefined;
+  // This includes a preempted gang, whose start time has been reset.
+  if (lastTaskOf(run) !== undefined) return true;
+  if (members === undefined) return false;
   return startedAt !== undefined || (state !== 'waiting' && members.waiting < members.total);
 }
 
@@ -89,11 +91,13 @@ export async function findLoggedTask(
   const [member] = await withinTimeout(cluster.timeoutMs, 'the tasks of the run', (signal) =>
     services.runMembers(run, { from, first: 1 }, signal),
   );
+  const earlier = member === undefined ? earlierGangTaskOf(run, from) : undefined;
+  if (earlier !== undefined) return { taskId: earlier, index: from };
   const taskId = member && lastMemberTaskOf(run, member);
   if (member === undefined || taskId === undefined || member.index !== (wanted ?? member.index))
     throw noLogsError(
       run.jobId,
-      `${noun} ${from} of ${run.id} has no logs: its current attempt has not started, or it finished over 7 days ago`,
+      `${noun} ${from} of ${run.id} has no logs: its current attempt has not started, or it finished over 30 days ago`,
     );
   return { taskId, index: member.index };
 }
@@ -103,6 +107,12 @@ function lastMemberTaskOf(run: Run, { agentId, attempt, index, preemptions, task
   if (agentId !== undefined) return taskId;
   const hasRun = attempt > 1 || preemptions !== undefined;
   return hasRun ? `${formatMemberId(run.id, index)}.${taskNumberOf(taskId) - 1}` : undefined;
+}
+
+/** Returns a rank's task in the previous launch. Between launches a gang has no members, and all ranks share a task number. */
+function earlierGangTaskOf({ earlierTasks: [last] = [], id, place, spec }: Run, rank: number): string | undefined {
+  if (last === undefined || place !== undefined || rank >= (spec.run.nodes ?? 0)) return undefined;
+  return `${formatMemberId(id, rank)}.${taskNumberOf(last.taskId)}`;
 }
 
 function noLogsError(jobId: string, message: string): MesoError {

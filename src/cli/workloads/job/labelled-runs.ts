@@ -13,17 +13,23 @@ const MAX_NAMED_RUNS = 10;
 
 /**
  * Returns the job with the newest run, and the jobs that were still active when that run was submitted. A command thus
- * has the same result before and after one of them ends. A run that was stopped in favour of the newest is omitted.
+ * has the same result before and after one of them ends. A run that its own account stopped in favour of the
+ * newest is omitted.
  */
 export function selectConcurrentJobs([newest, ...older]: Jobs): Jobs {
   const [last] = newest.runs;
   const isConcurrent = (run: Run) =>
-    (isRunActive(run) || (run.endedAt ?? 0) > (last?.dueAt ?? 0)) && (!isStopped(run) || isStopped(last));
+    (isRunActive(run) || (run.endedAt ?? 0) > (last?.dueAt ?? 0)) && (!isWithdrawn(run) || isStopped(last));
   return [newest, ...older.filter(({ runs }) => runs.some(isConcurrent))];
 }
 
 function isStopped(run: Run | undefined): boolean {
   return run?.state === 'stopped' || run?.ending === 'stopped';
+}
+
+/** Whether the run's own account has stopped it. A cluster without accounts records neither of the two accounts. */
+function isWithdrawn(run: Run): boolean {
+  return isStopped(run) && run.hasLeaseExpired !== true && run.stoppedBy === run.account;
 }
 
 /** Tells the user which runs of the label a command leaves out because it uses only the job `used`. */
