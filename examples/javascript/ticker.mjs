@@ -32,7 +32,7 @@ async function schedule(isStopping) {
   const save = (values) =>
     store.write(Object.entries(values).map(([key, value]) => ({ key, value: value && Buffer.from(value) })));
   const stored = {};
-  for await (const { key, value } of store.list('')) stored[key] = String(Buffer.from(value));
+  for await (const { key, value } of store.list('')) stored[key] = String(value);
   const framework = { name: NAME };
   const tasks = [];
   if (stored.task) {

@@ -28,7 +28,7 @@ export type { Lease, LeaseOptions } from './lease.js';
 export interface StoreEntry {
   /** The key within the namespace. */
   readonly key: string;
-  /** Arbitrary bytes. */
+  /** Arbitrary bytes. A `Store` returns a `Buffer`, so `String(value)` decodes them as UTF-8. */
   readonly value: Uint8Array;
   /** Revision of the write that set this value. Revisions increase with every write to the store. */
   readonly revision: number;
@@ -56,7 +56,7 @@ export type StoreEvent =
 
 /** An entry in a `StoreEvent`. */
 export interface WatchedEntry extends Omit<StoreEntry, 'value'> {
-  /** Undefined if the key was deleted. */
+  /** The bytes, as in `StoreEntry`, or undefined if the key was deleted. */
   readonly value: Uint8Array | undefined;
 }
 
@@ -251,7 +251,7 @@ export class Store implements StoreClient {
       const answer = await this.#callWithRetry({ type: 'STORE_READ', store_read: { ...of, namespace, after } });
       const { entries = [], more = false } = answer.store_entries ?? {};
       for (const { key, revision, value = new Uint8Array() } of entries)
-        yield { key, value, revision: Number(revision) };
+        yield { key, value: asBuffer(value), revision: Number(revision) };
       after = entries.at(-1)?.key;
       if (!more || after === undefined) return;
     }
@@ -274,7 +274,12 @@ export class Store implements StoreClient {
 }
 
 function toWatched({ key, revision, value }: wire.Entry): WatchedEntry {
-  return { key, value, revision: Number(revision) };
+  return { key, value: value && asBuffer(value), revision: Number(revision) };
+}
+
+/** Returns a view of the same memory. */
+function asBuffer(bytes: Uint8Array): Buffer {
+  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
 }
 
 function missingResultError(what: string): MesoError {

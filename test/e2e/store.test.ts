@@ -34,9 +34,7 @@ describe('keys and values', () => {
       code: 'REFUSED',
       message: expect.stringContaining('key app/web is at revision'),
     });
-    expect(await store.read(['app/web', 'app/none'])).toEqual([
-      { key: 'app/web', value: new Uint8Array(Buffer.from('1')), revision },
-    ]);
+    expect(await store.read(['app/web', 'app/none'])).toEqual([{ key: 'app/web', value: Buffer.from('1'), revision }]);
   });
 
   test('applies no change of a batch if one revision is stale', async () => {

@@ -8,6 +8,7 @@ import type { ChangeOptions } from '../../../src/client/operator-client.js';
 import { Store } from '../../../src/client/store.js';
 import { encodeProtobuf } from '../../../src/wire/codec.js';
 import * as api from '../../../src/wire/gen/mesoctl-api.js';
+import { Event } from '../../../src/wire/gen/mesoctl-store.js';
 import { FakeMaster } from './fake-master.js';
 
 const answer = (response: ServerResponse, message: api.Response) =>
@@ -54,6 +55,33 @@ describe('Store client', () => {
     for await (const { key } of store.list('')) keys.push(key);
     expect(keys).toEqual(['a', 'b']);
     expect(master.seen.map(({ call }) => (call.store_read as { after?: string }).after)).toEqual([undefined, 'a']);
+  });
+
+  const entries = [
+    { key: 'empty', value: new Uint8Array(), revision: 1 },
+    { key: 'text', value: Buffer.from('abc'), revision: 2 },
+  ];
+  const buffers = [Buffer.alloc(0), Buffer.from('abc')];
+
+  test('read and list return each value as a Buffer', async () => {
+    const page = (response: ServerResponse) =>
+      answer(response, { type: 'STORE_READ', store_entries: { entries, revision: 2 } });
+    const { store } = await storeOf(page, page);
+    expect((await store.read(['empty', 'text'])).map(({ value }) => value)).toEqual(buffers);
+    const listed: Uint8Array[] = [];
+    for await (const { value } of store.list('')) listed.push(value);
+    expect(listed).toEqual(buffers);
+  });
+
+  test('watch returns each value as a Buffer, and undefined for a deleted key', async () => {
+    const event = encodeProtobuf(Event, { type: 'CHANGED', entries: [...entries, { key: 'deleted', revision: 3 }] });
+    const { store } = await storeOf((response) => {
+      response.writeHead(200, { 'Content-Type': 'application/x-protobuf' });
+      response.write(Buffer.concat([Buffer.from(`${event.length}\n`), event]));
+    });
+    const { value: changed } = await store.watch('', new AbortController().signal).next();
+    const values = changed?.type === 'CHANGED' && changed.entries.map(({ value }) => value);
+    expect(values).toEqual([...buffers, undefined]);
   });
 });
 
