@@ -52,7 +52,8 @@ export async function sendRunLimits(
 ): Promise<void> {
   await checkRunsOnlySupport(limits, session);
   const unsupported = `cannot limit the runs of role ${limits.role}: the leader runs a version without run limits`;
-  return send({ type: 'SET_RUN_LIMITS', set_run_limits: { limits, dry_run }, expected }, unsupported, session);
+  const set_run_limits = { limits, dry_run, replace_runs_only: true };
+  return send({ type: 'SET_RUN_LIMITS', set_run_limits, expected }, unsupported, session);
 }
 
 async function send(call: api.Call, unsupported: string, { client, timeoutMs }: Session): Promise<void> {

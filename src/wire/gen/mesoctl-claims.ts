@@ -253,7 +253,7 @@ export interface RunLimits {
   account_limit?: { [key: string]: mesos.Value_Scalar } | undefined;
   /**
    * If true, the master refuses the frameworks of accounts that are bound to roles or users, whose tasks would bypass
-   * the queue. False exempts `account`. Masters before 0.5.0 ignore it.
+   * the queue. False exempts `account`, or removes the setting of a role. Masters before 0.5.0 ignore it.
    */
   runs_only?: boolean | undefined;
 }
@@ -267,12 +267,18 @@ export const RunLimits: MessageType<RunLimits> = messageType('mesoctl.claims.v1.
   { no: 7, name: "runs_only", label: 'optional', kind: 'scalar', scalar: 'bool' },
 ]);
 
-/** Replaces the run limits of one role and account. Any limit that is left unset is removed. */
+/**
+ * Replaces the run limits of one role and account. Any limit that is left unset is removed, except for `runs_only`,
+ * which clients before 0.5.0 do not know.
+ */
 export interface SetRunLimits {
   limits: RunLimits;
   dry_run?: boolean | undefined;
+  /** also remove `runs_only` if it is unset */
+  replace_runs_only?: boolean | undefined;
 }
 export const SetRunLimits: MessageType<SetRunLimits> = messageType('mesoctl.claims.v1.SetRunLimits', () => [
   { no: 1, name: "limits", label: 'required', kind: 'message', message: RunLimits },
   { no: 2, name: "dry_run", label: 'optional', kind: 'scalar', scalar: 'bool' },
+  { no: 3, name: "replace_runs_only", label: 'optional', kind: 'scalar', scalar: 'bool' },
 ]);

@@ -123,7 +123,7 @@ export const PortRange: MessageType<PortRange> = messageType('mesoctl.teams.v1.P
 export interface Quota {
   guarantees?: { [key: string]: mesos.Value_Scalar } | undefined;
   limits?: { [key: string]: mesos.Value_Scalar } | undefined;
-  /** for the role NAME, without `account`; SET_TEAM keeps them if unset */
+  /** for the role NAME, without `account`; SET_TEAM keeps them, or their `runs_only`, if unset */
   run_limits?: mesoctl_claims.RunLimits | undefined;
 }
 export const Quota: MessageType<Quota> = messageType('mesoctl.teams.v1.Quota', () => [

@@ -19,7 +19,7 @@ import type { AccountOrigin, TeamChange, TeamPlanner } from '../core/teams.js';
 import { REPOSITORY_RECORDS } from '../images/image-records.js';
 import { RECEIVER_RECORDS } from '../notifications/notifier.js';
 import type { RecordStore } from '../registry/record-store.js';
-import { readRunLimits, toRunLimitsRecord } from '../registry/run-limit-records.js';
+import { readRunLimits, toRunLimitsRecord, withStoredRunsOnly } from '../registry/run-limit-records.js';
 import { SECRET_RECORDS } from '../secrets/secret-records.js';
 import { asMember, countAccounts, isRestrictedUser, TEAM_RECORD_TABLE, USER_RECORD_TABLE } from './account-records.js';
 import { CI_ISSUER } from './external-rights.js';
@@ -67,15 +67,15 @@ export class TeamRecords implements TeamPlanner {
       ...accounts.map((account) => USER_RECORD_TABLE.record(account.user.name, account)),
       ...stale.changes,
     ];
+    const limits = wanted.quota?.run_limits && { ...wanted.quota.run_limits, role: name, account: undefined };
+    const ofLimits = limits ? [toRunLimitsRecord(withStoredRunsOnly(this.#records, limits))] : [];
     const changes = [
       TEAM_RECORD_TABLE.record(name, team),
-      ...(wanted.quota?.run_limits
-        ? [toRunLimitsRecord({ ...wanted.quota.run_limits, role: name, account: undefined })]
-        : []),
+      ...ofLimits,
       ...(isAllocatedUser(host_user) ? [{ kind: 'team-user', id: host_user, value: Buffer.from(name) }] : []),
       ...ofAccounts,
     ];
-    const expected = [...conditions, ...expectUnchanged(this.#records, ofAccounts)];
+    const expected = [...conditions, ...expectUnchanged(this.#records, [...ofLimits, ...ofAccounts])];
     return { records: { changes, expected }, response: { type: 'SET_TEAM', teams: [team, ...stale.teams], users } };
   }
 

@@ -6,8 +6,15 @@ import type { RecordStore, RecordValue } from './record-store.js';
 
 export const RUN_LIMIT_RECORDS = new TypedRecords('run-limits', RunLimits);
 
-export function toRunLimitsRecord(limits: RunLimits): RecordValue {
+export function toRunLimitsRecord(wanted: RunLimits): RecordValue {
+  // For an account, false is an exemption. For a role, it is the default.
+  const limits = wanted.account === undefined ? { ...wanted, runs_only: wanted.runs_only || undefined } : wanted;
   return RUN_LIMIT_RECORDS.record(runLimitsId(limits), hasRunLimits(limits) ? limits : undefined);
+}
+
+/** Keeps the stored `runs_only` if `limits` omits it, because older clients send only the fields that they know. */
+export function withStoredRunsOnly(records: Pick<RecordStore, 'all' | 'get'>, limits: RunLimits): RunLimits {
+  return { ...limits, runs_only: limits.runs_only ?? RUN_LIMIT_RECORDS.find(records, runLimitsId(limits))?.runs_only };
 }
 
 /** Returns all limits, sorted by role and account. */

@@ -94,7 +94,14 @@ export async function storeTeam(
   // An unchanged quota is not sent, because the masters would reject it if the role is above its limit.
   const quota = hasSame(team, stored, (document) => document.quota) ? undefined : team.quota;
   await checkRunsOnlySupport(quota?.run_limits, session);
-  const set_team: SetTeam = { team: { ...team, quota }, create: stored === undefined, force, dry_run: dryRun };
+  // The master keeps `runs_only` unless it is set to false.
+  const run_limits = quota?.run_limits && { ...quota.run_limits, runs_only: quota.run_limits.runs_only ?? false };
+  const set_team: SetTeam = {
+    team: { ...team, quota: quota && { ...quota, run_limits } },
+    create: stored === undefined,
+    force,
+    dry_run: dryRun,
+  };
   const { teams = [], users = [] } = await sendAccountCall(
     { type: 'SET_TEAM', set_team, expected: { ...expected, team: stored } },
     `the change to team ${team.name}`,

@@ -8,7 +8,9 @@ import { isRejection, type Rejection, reject } from '../../../../base/rejection.
 import type { Exchange } from '../../../../http/exchange.js';
 import { FORBIDDEN } from '../../../../security/rules/approver.js';
 import type * as api from '../../../../wire/gen/mesoctl-api.js';
+import { runLimitsId } from '../../../../wire/run-limits.js';
 import { commitRecordsWithRetry } from '../../accounts/change-records.js';
+import { expectUnchanged } from '../../accounts/name-reuse.js';
 import { checkRecordPreconditions } from '../../accounts/record-preconditions.js';
 import { validateRolesListed } from '../../core/validation/listed-roles.js';
 import { areBytesEqual, type RecordValue } from '../../registry/record-store.js';
@@ -19,7 +21,7 @@ import {
   RUNS_ONLY_FEATURE_LEVEL,
 } from '../../registry/registry-codec.js';
 import { proposalErrorToRejection } from '../../registry/registry-result.js';
-import { toRunLimitsRecord } from '../../registry/run-limit-records.js';
+import { toRunLimitsRecord, withStoredRunsOnly } from '../../registry/run-limit-records.js';
 import type { MasterHandlerContext } from '../handler-context.js';
 
 const MAX_RECORDS = 10_000;
@@ -32,7 +34,8 @@ type SettingExchange = Pick<Exchange, 'caller' | 'extendAuditLine'>;
 
 interface Change {
   readonly role: string;
-  readonly record: RecordValue;
+  /** Computes the new record. It is called again after a concurrent change of that record. */
+  readonly toRecord: () => RecordValue;
   readonly expected?: api.Expected | undefined;
   readonly isDryRun: boolean | undefined;
   /** The verb phrase that follows "cannot" in error messages. */
@@ -50,7 +53,7 @@ export async function setPreemptible(
   if (!context.approver.approves(exchange.caller, 'update_quotas', { value: role })) return FORBIDDEN;
   const error = await store(context, {
     role,
-    record: { kind: 'preemptible-role', id: role, value: preemptible ? Uint8Array.of(1) : undefined },
+    toRecord: () => ({ kind: 'preemptible-role', id: role, value: preemptible ? Uint8Array.of(1) : undefined }),
     isDryRun: dry_run,
     operation: `make role ${role} preemptible`,
     feature: [PREEMPTION_FEATURE_LEVEL, 'preemption'],
@@ -63,13 +66,16 @@ export async function setRunLimits(
   call: api.Call,
   exchange: SettingExchange,
 ): Promise<api.Response | Rejection> {
-  const { dry_run, limits } = assertPresent(call.set_run_limits, 'a validated call must have its payload');
-  const record = toRunLimitsRecord(limits);
-  exchange.extendAuditLine({ object: record.id, dry_run: dry_run || undefined });
+  const { dry_run, limits, replace_runs_only } = assertPresent(
+    call.set_run_limits,
+    'a validated call must have its payload',
+  );
+  exchange.extendAuditLine({ object: runLimitsId(limits), dry_run: dry_run || undefined });
   if (!context.approver.approves(exchange.caller, 'update_quotas', { value: limits.role })) return FORBIDDEN;
   const error = await store(context, {
     role: limits.role,
-    record,
+    toRecord: () =>
+      toRunLimitsRecord(replace_runs_only ? limits : withStoredRunsOnly(context.registry.records, limits)),
     expected: call.expected,
     isDryRun: dry_run,
     operation: `limit the runs of role ${limits.role}`,
@@ -89,15 +95,18 @@ export async function requireRunsOnlySupport(
 
 async function store(context: SettingContext, change: Change): Promise<Rejection | undefined> {
   const { records } = context.registry;
-  const { isDryRun, record } = change;
+  const { isDryRun, toRecord } = change;
+  const record = toRecord();
   const before = records.all(record.kind).get(record.id);
   if (areBytesEqual(before, record.value)) return undefined;
   try {
-    const error = before === undefined ? await validateNew(context, change) : undefined;
+    const error = before === undefined ? await validateNew(context, change, record) : undefined;
     if (error !== undefined || isDryRun === true) return error;
     return await commitRecordsWithRetry(records, () => {
       const expected = checkRecordPreconditions(records, change.expected);
-      return isRejection(expected) ? expected : { changes: [record], expected, answer: undefined };
+      if (isRejection(expected)) return expected;
+      const changes = [toRecord()];
+      return { changes, expected: [...expected, ...expectUnchanged(records, changes)], answer: undefined };
     });
   } catch (error) {
     return proposalErrorToRejection(error);
@@ -106,7 +115,8 @@ async function store(context: SettingContext, change: Change): Promise<Rejection
 
 async function validateNew(
   { config, registry }: SettingContext,
-  { feature, operation, record, role }: Change,
+  { feature, operation, role }: Change,
+  record: RecordValue,
 ): Promise<Rejection | undefined> {
   const cause =
     registry.records.all(record.kind).size >= MAX_RECORDS
