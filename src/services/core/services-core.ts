@@ -208,11 +208,13 @@ export class ServicesCore implements Core<ServicesEvent, ServicesEffect> {
       case 'routes-acknowledged':
         recordAcknowledgement(context, event.ingressId, event.revision);
         break;
-      case 'run-limits':
-        if (isDeepEqual(context.runLimits.all, event.limits)) break;
-        context.runLimits = new RunLimitTable(event.limits);
+      case 'run-limits': {
+        const { all, deletedAccounts } = context.state.runLimits;
+        if (isDeepEqual([all, deletedAccounts], [event.limits, event.deletedAccounts ?? []])) break;
+        context.state.runLimits = new RunLimitTable(event.limits, event.deletedAccounts);
         options.jobs?.limitsChanged(jobsHost);
         break;
+      }
       case 'quotas':
         if (!isDeepEqual(context.quotas, event.quotas)) offerManager.plans.invalidate();
         context.quotas = event.quotas;

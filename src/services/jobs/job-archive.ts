@@ -81,6 +81,7 @@ export class JobArchive implements JobArchiveView {
       users: hostUsersOf(spec.run),
       label: submission && labelOfJob(spec),
       account: submission?.account,
+      accountEpoch: submission?.accountEpoch,
       endedAt: lastActivityOf(job, runs),
       runCount: runs.length,
       data: this.#options.compress(finished),

@@ -29,8 +29,8 @@ export interface Job {
   /** The account that last changed the job. Runs that a schedule or the parents start are charged to it. */
   readonly account?: string | undefined;
   /**
-   * Distinguishes the holders of the name `account`: when the latest earlier holder with retained run limits was
-   * deleted, in Unix ms. Undefined if there was none.
+   * Distinguishes the holders of the name `account`: when the latest earlier holder was deleted, in Unix ms.
+   * Undefined if there was none.
    */
   readonly accountEpoch?: number | undefined;
   /** The account that last changed what the job executes, if that is not `account`. Read it with `authorOf`. */
@@ -41,7 +41,7 @@ export interface Job {
    * Set if a request for a run created the job. Unlike `account`, it outlasts a change of priority. A new definition
    * clears it. Releases before 0.4.0 ignore it.
    */
-  readonly submission?: { readonly account?: string | undefined } | undefined;
+  readonly submission?: Pick<Job, 'account' | 'accountEpoch'> | undefined;
   /** The job is deleted after this long without a renewal. Releases before 0.4.0 ignore it. */
   readonly leaseSeconds?: number | undefined;
 }

@@ -112,7 +112,11 @@ export class AgentWatcher {
     // The scheduler's framework subscribes only after this stream's SUBSCRIBED event, so no run starts before the
     // limits are known.
     if (event.type === 'SUBSCRIBED' || event.type === 'RUN_LIMITS_UPDATED')
-      this.#options.post({ kind: 'run-limits', limits: event.run_limits ?? [] });
+      this.#options.post({
+        kind: 'run-limits',
+        limits: event.run_limits ?? [],
+        deletedAccounts: event.deleted_accounts ?? [],
+      });
     switch (event.type) {
       case 'SUBSCRIBED': {
         const { api_version = 0, term = 0 } = event.subscribed?.info ?? {};

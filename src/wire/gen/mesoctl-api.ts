@@ -1490,6 +1490,8 @@ export interface Event {
   run_limits?: mesoctl_claims.RunLimits[] | undefined;
   /** SUBSCRIBED and PROBLEMS: the list, as in LIST_PROBLEMS */
   problems?: mesoctl_problems.ProblemList | undefined;
+  /** Sent with `run_limits`, if the subscriber may see the quota of the role `*`: all deleted accounts, as `NAME (deleted TIME)`. */
+  deleted_accounts?: string[] | undefined;
 }
 export const Event: MessageType<Event> = messageType('mesoctl.api.v1.Event', () => [
   { no: 1, name: "type", label: 'required', kind: 'enum', enum: Event_Type },
@@ -1512,6 +1514,7 @@ export const Event: MessageType<Event> = messageType('mesoctl.api.v1.Event', () 
   { no: 18, name: "teams_updated", label: 'optional', kind: 'message', message: mesoctl_teams.TeamsUpdated },
   { no: 19, name: "run_limits", label: 'repeated', kind: 'message', message: mesoctl_claims.RunLimits },
   { no: 20, name: "problems", label: 'optional', kind: 'message', message: mesoctl_problems.ProblemList },
+  { no: 21, name: "deleted_accounts", label: 'repeated', kind: 'scalar', scalar: 'string' },
 ]);
 
 export type Event_Type = 'UNKNOWN' | 'SUBSCRIBED' | 'SNAPSHOT' | 'SNAPSHOT_END' | 'HEARTBEAT' | 'AGENTS_UPDATED' | 'AGENT_REMOVED' | 'AGENTS_USED' | 'FRAMEWORKS_UPDATED' | 'FRAMEWORK_REMOVED' | 'FRAMEWORKS_USED' | 'TASKS_UPDATED' | 'TASKS_REMOVED' | 'OFFERS_MADE' | 'OFFERS_ENDED' | 'ROLES_UPDATED' | 'COUNTED' | 'SECRETS_UPDATED' | 'TEAMS_UPDATED' | 'RUN_LIMITS_UPDATED' | 'PROBLEMS';

@@ -48,3 +48,19 @@ it('applies the limits of the holder that scheduled a job to its later runs', ()
   sim.advance(70_000);
   expect([...sim.names].sort()).toEqual(['new', 'new', 'new', 'old']);
 });
+
+it.each([
+  ["the role's limit", [], 2],
+  ['her own limit', [limit('ann', 4)], 4],
+])('gives the next holder %s apart from a deleted account that had no limits of its own', (_, own, count) => {
+  const sim = new QueueSimulation([8, 8]);
+  const sweep = { cpus: 1, array: '1-5' };
+  const common = { role: '*', account_limit: { cpus: { value: 2 } } };
+  setLimits(sim, common);
+  sim.submit('first', sweep, ANN);
+  sim.world.post({ kind: 'run-limits', limits: [common, ...own], deletedAccounts: [formatDeletedAccount('ann', 1)] });
+  sim.advance(300);
+  sim.submit('second', sweep, ANN);
+  sim.advance(10_000);
+  expect([...sim.names].sort()).toEqual(['first', 'first', ...Array(count).fill('second')]);
+});

@@ -1,6 +1,7 @@
-/** The run limit `runs_only` in the master's core. */
+/** The run limit `runs_only` in the master's core, and the events that publish run limits. */
 import { expect, it } from 'vitest';
 import type { Caller } from '../../../src/security/caller.js';
+import { createApprover } from '../../../src/security/rules/create-approver.js';
 import type { RunLimits } from '../../../src/wire/gen/mesoctl-claims.js';
 import { taskInfo } from './support/fake-scheduler.js';
 import { cpusMem, Harness } from './support/harness.js';
@@ -61,4 +62,16 @@ it('refuses a framework that changes to the role', () => {
   const { scheduler } = subscribe('lab2', ANN, [LAB]);
   const update_framework = { framework_info: { ...scheduler.info, role: 'lab' } };
   expect(JSON.stringify(scheduler.call({ type: 'UPDATE_FRAMEWORK', update_framework }))).toContain(REFUSAL);
+});
+
+it.each<[string, Caller, string[]]>([
+  ['an unbound', { ...ANN, roles: undefined }, ['bob (deleted 2027-01-01T00:00:00.000Z)']],
+  ['a bound', ANN, []],
+])('decides whether %s account receives the deleted accounts with the run limits', (_, caller, expected) => {
+  const harness = new Harness({ approver: createApprover({ hasAccounts: true }) });
+  harness.caller = caller;
+  const watcher = harness.watch({ kinds: ['AGENTS'], run_limits: true });
+  harness.send({ kind: 'run-limits', limits: [], deletedAccounts: ['bob (deleted 2027-01-01T00:00:00.000Z)'] });
+  harness.settle();
+  expect(watcher.last('RUN_LIMITS_UPDATED').deleted_accounts ?? []).toEqual(expected);
 });

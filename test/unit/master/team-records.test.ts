@@ -10,6 +10,7 @@ import {
   rightsOfExternal,
 } from '../../../src/daemon/master/accounts/external-rights.js';
 import { MasterAccounts } from '../../../src/daemon/master/accounts/master-accounts.js';
+import { readDeletedAccounts } from '../../../src/daemon/master/accounts/name-reuse.js';
 import { TeamRecords } from '../../../src/daemon/master/accounts/team-records.js';
 import { REPOSITORY_RECORDS } from '../../../src/daemon/master/images/image-records.js';
 import { RECEIVER_RECORDS } from '../../../src/daemon/master/notifications/notifier.js';
@@ -156,6 +157,15 @@ test.each(['ann', 'sso/ann'])('deleting the account %s removes the grants to its
   expect(readRunLimits(records).map(({ account }) => account)).toEqual(
     [`${name} (deleted 1970-01-01T00:00:00.000Z)`, 'bob'].sort(),
   );
+});
+
+test('each deletion of a name is recorded with a later time, and adds no run limits', async () => {
+  for (const _ of [1, 2]) {
+    await accounts.setUser({ name: 'ann', create: true, level: 'OPERATE' }, 'root');
+    await accounts.deleteUser('ann');
+  }
+  expect(readDeletedAccounts(records)).toEqual([0, 1].map((ms) => `ann (deleted 1970-01-01T00:00:00.00${ms}Z)`));
+  expect(readRunLimits(records)).toEqual([]);
 });
 
 test.each([

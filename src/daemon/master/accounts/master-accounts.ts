@@ -56,7 +56,7 @@ import type { Accounts, BrowserSessionSecrets, JoinGrant } from './accounts.js';
 import { commitRecordsWithRetry, type RecordTransaction } from './change-records.js';
 import { CI_ISSUER, isUnconfirmed } from './external-rights.js';
 import { JoinTokenRedeemer } from './join-token-redeemer.js';
-import { expectUnchanged, planAccountDeletion, planRetainedLimits, planUnlisting } from './name-reuse.js';
+import { expectUnchanged, planAccountDeletion, planRemainingWork, planUnlisting } from './name-reuse.js';
 import { deleteOutdatedTokens } from './token-cleanup.js';
 import { TokenUseTracker } from './token-use.js';
 
@@ -294,7 +294,7 @@ export class MasterAccounts implements Accounts {
       const changes =
         user.user.external?.issuer === CI_ISSUER
           ? [USER_RECORD_TABLE.record(name, undefined)]
-          : [...planAccountDeletion(this.#records, user), ...planRetainedLimits(this.#records, name, this.#nowMs)];
+          : [...planAccountDeletion(this.#records, user), ...planRemainingWork(this.#records, name, this.#nowMs)];
       return { changes, expected: expectUnchanged(this.#records, changes), answer: true };
     });
     if (isRejection(deleted)) return deleted;

@@ -49,17 +49,25 @@ export function planAccountDeletion(records: Records, { account, user: { name } 
   return changes;
 }
 
-/** Copies an account's run limits to a name that only its remaining work uses. Commit them with its deletion. */
-export function planRetainedLimits(records: Records, name: string, nowMs: number): RecordValue[] {
-  const all = readRunLimits(records);
+/** Returns the deleted accounts, as `formatDeletedAccount` names them. Releases before 0.5.0 recorded none. */
+export function readDeletedAccounts(records: Pick<RecordStore, 'all'>): readonly string[] {
+  return [...records.all('deleted-user').keys()].filter((id) => parseDeletedAccount(id) !== undefined);
+}
+
+/**
+ * Records the name that only an account's remaining work uses, and copies its run limits to that name. Commit the
+ * records with its deletion.
+ */
+export function planRemainingWork(records: Records, name: string, nowMs: number): RecordValue[] {
   // The scheduler orders the holders of a name by this time, so it must increase even if the clock was set back.
-  const deletedAtMs = all
-    .map(({ account }) => parseDeletedAccount(account))
+  const deletedAtMs = readDeletedAccounts(records)
+    .map((account) => parseDeletedAccount(account))
     .reduce((at, earlier) => (earlier?.name === name ? Math.max(at, earlier.deletedAtMs + 1) : at), nowMs);
   const account = formatDeletedAccount(name, deletedAtMs);
-  return all.flatMap((limits) =>
+  const retained = readRunLimits(records).flatMap((limits) =>
     limits.account === name ? toRunLimitsRecord({ ...limits, account, runs_only: undefined }) : [],
   );
+  return [{ kind: 'deleted-user', id: account, value: Uint8Array.of(1) }, ...retained];
 }
 
 /** Returns the principal under which an account owns store namespaces. It differs for each holder of the name. */

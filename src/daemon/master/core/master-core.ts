@@ -173,6 +173,7 @@ class MasterSteps implements MasterCore {
         break;
       case 'run-limits':
         context.runLimits = event.limits;
+        context.deletedAccounts = event.deletedAccounts ?? [];
         publishRunLimits(context);
         break;
       case 'teams':

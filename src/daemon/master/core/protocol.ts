@@ -135,8 +135,8 @@ export type MasterEvent =
   | { readonly kind: 'preemptible-roles'; readonly roles: ReadonlySet<string> }
   /** The list of problems may have changed. The core only publishes it. */
   | { readonly kind: 'problems'; readonly list: ProblemLister }
-  /** All run limits in the registry. The core enforces `runs_only`, and only publishes the others. */
-  | { readonly kind: 'run-limits'; readonly limits: readonly RunLimits[] }
+  /** All run limits and deleted accounts in the registry. The core enforces `runs_only`, and only publishes the rest. */
+  | { readonly kind: 'run-limits'; readonly limits: readonly RunLimits[]; readonly deletedAccounts?: readonly string[] }
   /** All teams in the registry. */
   | { readonly kind: 'teams'; readonly teams: Teams }
   /** The agent whitelist changed. Hostnames are lowercase, and null means no whitelist. */

@@ -45,7 +45,7 @@ export function isTeamKind(kind: string): boolean {
 export type RecordKind =
   /** User accounts, by name. */
   | 'user'
-  /** The id of the last deleted account of each name. */
+  /** The id of the last deleted account of each name, and a mark for each deletion, with the id `NAME (deleted TIME)`. */
   | 'deleted-user'
   /** The teams that were ever deleted, by name. The value has no meaning. */
   | 'deleted-team'

@@ -10,6 +10,7 @@ import { buildListenerTlsSettings, buildMasterTlsTrust } from '../../auth/nodes/
 import { LogVerbosityController } from '../../http/verbosity.js';
 import type { LibprocessTransport } from '../../libprocess/transport.js';
 import { readTeams } from '../accounts/account-records.js';
+import { readDeletedAccounts } from '../accounts/name-reuse.js';
 import { TeamRecords } from '../accounts/team-records.js';
 import type { MasterView } from '../core/model/view.js';
 import type { MasterEvent } from '../core/protocol.js';
@@ -215,13 +216,14 @@ export function createShell(
     if (changed.some(({ kind }) => kind === 'preemptible-role'))
       shell.handlerContext.post(preemptibleRolesEvent(registry));
     if (changed.some(({ kind }) => kind === 'team')) shell.handlerContext.post(teamsEvent(registry));
-    if (changed.some(({ kind }) => kind === 'run-limits')) shell.handlerContext.post(runLimitsEvent(registry));
+    if (changed.some(({ kind }) => kind === 'run-limits' || kind === 'deleted-user'))
+      shell.handlerContext.post(runLimitsEvent(registry));
   });
   return shell;
 }
 
 function runLimitsEvent({ records }: RaftRegistry): MasterEvent {
-  return { kind: 'run-limits', limits: readRunLimits(records) };
+  return { kind: 'run-limits', limits: readRunLimits(records), deletedAccounts: readDeletedAccounts(records) };
 }
 
 function teamsEvent({ records }: RaftRegistry): MasterEvent {

@@ -218,13 +218,13 @@ function clashOf({ state }: ServicesContext, { id, spec }: AppChange): string | 
  * predates the limit can still be scaled and updated.
  */
 function validatePriority(
-  { runLimits, state }: ServicesContext,
+  { state }: ServicesContext,
   { id, spec }: AppChange,
   { principal }: ChangeAuthorAndMessage,
 ): AppChangeResult | undefined {
   const before = state.apps.get(id)?.spec;
   if (spec === null || (before?.role === spec.role && before.priority === spec.priority)) return undefined;
-  const cause = runLimits.findExceeded({ role: spec.role, priority: spec.priority }, principal);
+  const cause = state.runLimits.findExceeded({ role: spec.role, priority: spec.priority }, principal);
   return cause === undefined ? undefined : refuse(422, `cannot deploy ${id}: ${cause}`);
 }
 

@@ -26,15 +26,18 @@ export class RunLimitTable {
   readonly #byId: ReadonlyMap<string, RunLimits>;
   /** Cached results of `apply`. Runs must keep sharing one spec object, because placement caches by identity. */
   readonly #applied = new WeakMap<JobSpec, { readonly account: string | undefined; readonly spec: JobSpec }>();
-  /** The deleted holders of each account name whose limits are retained, earliest first. */
+  /** The deleted holders of each account name, earliest first. */
   readonly #deleted: ReadonlyMap<
     string,
     readonly { readonly account?: string | undefined; readonly deletedAtMs: number }[]
   >;
 
-  constructor(readonly all: readonly RunLimits[] = []) {
+  constructor(
+    readonly all: readonly RunLimits[] = [],
+    readonly deletedAccounts: readonly string[] = [],
+  ) {
     this.#byId = new Map(all.map((limits) => [runLimitsId(limits), limits]));
-    const deleted = all.flatMap(({ account }) => {
+    const deleted = [...deletedAccounts, ...all.map(({ account }) => account)].flatMap((account) => {
       const parsed = parseDeletedAccount(account);
       return parsed === undefined ? [] : { ...parsed, account };
     });

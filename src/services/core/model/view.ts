@@ -25,6 +25,7 @@ import type { UnreachableWriter } from '../../records/unreachable-writers.js';
 import type { AppSpec } from '../../spec/app-spec.js';
 import type { AppTableView } from './app-table.js';
 import type { ArchiveEntry, Deployment, Group } from './records.js';
+import type { RunLimitTable } from './run-limits.js';
 import type { ScopeIndexView } from './scope-index.js';
 import type { SecretCatalogView } from './secret-catalog.js';
 import type { TrafficView } from './traffic-store.js';
@@ -61,6 +62,7 @@ export interface ServicesView {
   readonly scopes: ScopeIndexView;
   readonly secrets: SecretCatalogView;
   readonly teams: Teams;
+  readonly runLimits: RunLimitTable;
   /** Why a backup job could not be stored, by the name of each app or shared volume that it covers. */
   readonly backupRefusals: ReadonlyMap<string, string>;
   /** For the id of each app and job to which `backup` applies, what lacks a backup and how to fix that. */

@@ -27,6 +27,7 @@ export interface ArchivedJob {
   /** The label of a submission, and the account that the label belongs to. */
   readonly label?: string | undefined;
   readonly account?: string | undefined;
+  readonly accountEpoch?: Job['accountEpoch'];
   /** When its last run ended or it was last changed, in Unix ms. */
   readonly endedAt: number;
   readonly runCount: number;

@@ -96,7 +96,11 @@ export type StoredRecordId =
 
 export type ServicesEvent =
   /** The masters' complete list of run limits. */
-  | { readonly kind: 'run-limits'; readonly limits: readonly claims.RunLimits[] }
+  | {
+      readonly kind: 'run-limits';
+      readonly limits: readonly claims.RunLimits[];
+      readonly deletedAccounts?: readonly string[];
+    }
   | { readonly kind: 'quotas'; readonly quotas: readonly QuotaConfig[] }
   /**
    * Stored records, delivered before any other event, in one or more batches: apps first, then versions, then the rest.

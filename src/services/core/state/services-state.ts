@@ -35,6 +35,7 @@ import { formatAutoscale } from '../../spec/rules/autoscale-rules.js';
 import { splitSharedVolume } from '../../spec/shared-volumes.js';
 import { AppTable } from '../model/app-table.js';
 import type { ArchiveEntry, Deployment, Group } from '../model/records.js';
+import { RunLimitTable } from '../model/run-limits.js';
 import { ScopeIndex } from '../model/scope-index.js';
 import { SecretCatalog } from '../model/secret-catalog.js';
 import { TrafficStore } from '../model/traffic-store.js';
@@ -96,6 +97,7 @@ export class ServicesState implements ServicesView {
   readonly apps = new AppTable();
   readonly groups = new Map<string, Group>();
   readonly archive = new Map<string, ArchiveEntry>();
+  runLimits = new RunLimitTable();
   archiveStart: string | undefined;
   readonly deletions = new DeletionLog();
   readonly deployments = new Map<string, Deployment>();

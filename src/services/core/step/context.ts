@@ -26,7 +26,6 @@ import { prefersDockerEngine } from '../../spec/images/docker-requirements.js';
 import type { RunSpec } from '../../spec/job-spec.js';
 import type { TakenPorts } from '../../spec/network/service-ports.js';
 import { projectNameOf } from '../../spec/project-spec.js';
-import { RunLimitTable } from '../model/run-limits.js';
 import type {
   ClaimCandidate,
   ClaimsView,
@@ -250,7 +249,6 @@ export class ServicesContext {
   #stepAt: number | undefined;
   #lastVersionMs = 0;
   #isWatchingSecrets = false;
-  runLimits = new RunLimitTable();
   quotas: readonly QuotaConfig[] = [];
   #now: Instant = { monotonicMs: 0, unixMs: 0 };
 
@@ -440,7 +438,7 @@ function jobsHostOf(context: ServicesContext): JobSchedulerContext {
       return context.state.restoreRecord.restoredAt;
     },
     get runLimits() {
-      return context.runLimits;
+      return context.state.runLimits;
     },
     get capacity() {
       return context.capacity;

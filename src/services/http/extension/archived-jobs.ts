@@ -4,7 +4,7 @@ import type { ApiRequest } from '../api-request.js';
 import { waitForArchive } from '../archive-wait.js';
 import { pageReply } from '../pages.js';
 import type { Reply } from '../reply.js';
-import { buildJobListEntry } from './jobs.js';
+import { buildJobListEntry, isOwnSubmission } from './jobs.js';
 import { VisibleQueue } from './queue.js';
 
 const JOBS_PER_PAGE = 2_000;
@@ -16,7 +16,7 @@ export async function listArchivedJobs(request: ApiRequest): Promise<Reply> {
   const { jobs } = services;
   const label = query.get('label');
   const selected = [...jobs.archive.entries.values()].filter(
-    (entry) => label === null || (entry.label === label && entry.account === permissions.caller.principal),
+    (entry) => label === null || (entry.label === label && isOwnSubmission(request, { submission: entry })),
   );
   const last = request.flag('latest') ? selected.findLast((entry) => permissions.maySeeOwner(entry)) : undefined;
   const since = (last && jobs.runsOf(last.id)[0]?.dueAt) ?? 0;

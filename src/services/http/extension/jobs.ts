@@ -60,8 +60,18 @@ export async function listJobs(request: ApiRequest): Promise<Reply> {
   return { status: 200, body: await toJsonArrayInTimeSlices(jobs, write, { before: '{"jobs":[', after: ']}' }) };
 }
 
-function isOwnSubmission({ permissions }: ApiRequest, { submission }: Job): boolean {
-  return submission !== undefined && submission.account === permissions.caller.principal;
+/** Returns `Job.submission` for a job that the caller creates by running it. */
+export function newSubmission({ permissions, services }: ApiRequest): Job['submission'] {
+  const account = permissions.caller.principal;
+  return { account, ...services.view.runLimits.epochField(account) };
+}
+
+/** Whether the caller is the submitter, and not a later holder of the submitter's name. */
+export function isOwnSubmission(
+  { permissions, services }: ApiRequest,
+  { submission }: Pick<Job, 'submission'>,
+): boolean {
+  return submission !== undefined && services.view.runLimits.accountOf(submission) === permissions.caller.principal;
 }
 
 /**
@@ -85,7 +95,8 @@ export function whyNotInherit(
   };
   const inherited = Object.keys(withoutUndefined(settings));
   if (inherited.length === 0) return undefined;
-  return `the name ${spec.id} is taken by a job of ${submission.account ?? 'another user'}, and your command would inherit its ${inherited.join(', ')}. Choose another name, or omit it`;
+  const owner = request.services.view.runLimits.accountOf(submission) ?? 'another user';
+  return `the name ${spec.id} is taken by a job of ${owner}, and your command would inherit its ${inherited.join(', ')}. Choose another name, or omit it`;
 }
 
 export function buildJobListEntry(request: ApiRequest, job: Job, queue = new VisibleQueue(request)): JobReport {

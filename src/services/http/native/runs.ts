@@ -14,7 +14,7 @@ import { jobIdOfName } from '../../spec/app-id.js';
 import type { JobSpec } from '../../spec/job-spec.js';
 import { isSpecErrors } from '../../spec/spec-errors.js';
 import type { ApiRequest } from '../api-request.js';
-import { readsAllOutput, whyNotInherit } from '../extension/jobs.js';
+import { newSubmission, readsAllOutput, whyNotInherit } from '../extension/jobs.js';
 import type { Reply } from '../reply.js';
 import { checkSecrets, planStateOf } from './apply.js';
 import { type AcceptedResult, jobsChange, requireJob, type Submission, submit } from './submit.js';
@@ -53,7 +53,7 @@ async function prepareInlineRun(request: ApiRequest, document: object, body: Run
   await checkSecrets(request, plan);
   const isDryRun = (body.keep_job === true && before !== undefined) || undefined;
   const isSubmitted = !isAutomatic && (before === undefined || before.submission !== undefined);
-  const submission = isSubmitted ? { account: request.permissions.caller.principal } : undefined;
+  const submission = isSubmitted ? newSubmission(request) : undefined;
   const definition = { type: 'put-job', spec, isTemporary, submission, isDryRun } as const;
   const put = planned.change === 'none' && !isDryRun ? [] : [definition];
   const run = { ...runChangeOf(spec, body), ...(isDryRun && { spec }) };

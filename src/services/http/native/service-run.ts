@@ -8,6 +8,7 @@ import { currentServicesOf } from '../../core/state/projects.js';
 import { hasDockerSemantics } from '../../spec/app-traits.js';
 import { serviceIdOf, serviceNameOf } from '../../spec/project-spec.js';
 import type { ApiRequest } from '../api-request.js';
+import { newSubmission } from '../extension/jobs.js';
 import type { Reply } from '../reply.js';
 import { describeNewRun, runChangeOf } from './runs.js';
 import { jobsChange, requireProject, submit } from './submit.js';
@@ -38,7 +39,7 @@ export function submitServiceRun(request: ApiRequest, name: string, body: RunReq
     if (entrypoint && !hasDockerSemantics(spec.run))
       throw invalidFieldsError([{ at: ['entrypoint'], why: `${name} has no image that runs as under Docker` }]);
     const { imageDigests } = service;
-    const submission = { account: request.permissions.caller.principal };
+    const submission = newSubmission(request);
     const put = { type: 'put-job', spec, imageDigests, submission, isTemporary: true } as const;
     const warnings = listOmittedPaths(service).map((path) => ({
       path: ['service'],

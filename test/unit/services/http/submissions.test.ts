@@ -2,6 +2,7 @@
 import { expect, it } from 'vitest';
 import type { ServicesSession } from '../../../../src/cli/shared/sessions/services-session.js';
 import { resolveConcurrentJobs, resolveJobs, resolveWholeJobs } from '../../../../src/cli/workloads/job/resolve-job.js';
+import { formatDeletedAccount } from '../../../../src/wire/run-limits.js';
 import { emptyLoad } from '../../../../src/wire/usage.js';
 import { ROLE } from '../../../sim/services/reserving-cluster.js';
 import { startNativePort } from './native-fixture.js';
@@ -76,6 +77,30 @@ it('resolves a label to archived jobs last, and never for a destructive command'
   await apply([{ ...JOB, name: 'sweep' }]);
   expect(await resolve('ann', 'sweep')).toEqual(['sweep']);
 });
+
+it.each([0, 48])(
+  "does not give a deleted account's label to the next holder of its name after %i hours",
+  async (hours) => {
+    const { as, converge, report, resolve, submit, v1, world } = await startLab();
+    const finish = (run: string) => {
+      converge();
+      report('TASK_FAILED', run);
+      world.aheadMs += hours * 3_600_000;
+      world.post({ kind: 'tick' });
+      world.settle();
+    };
+    const old = await submit('ann', 'train', { workdir: '/home/ann' });
+    finish(old.run);
+    world.post({ kind: 'run-limits', limits: [], deletedAccounts: [formatDeletedAccount('ann', 1)] });
+    world.settle();
+    await expect(resolve('ann', 'train')).rejects.toMatchObject({ code: 'NOT_FOUND' });
+    expect((await as('ann').ask('POST', 'runs', { job: old.job, args: ['./mine'] })).status).toBe(403);
+    const own = await submit('ann', 'train');
+    await v1('amy', 'POST', `jobs/${own.job}/priority`, { priority: 70 });
+    finish(own.run);
+    expect(await resolve('ann', 'train')).toEqual([own.job]);
+  },
+);
 
 it("names the jobs behind a colleague's label, but not those of another team", async () => {
   const { resolve, submit } = await startLab();

@@ -60,6 +60,7 @@ export class Context {
   now: Instant;
   teams = NO_TEAMS;
   runLimits: readonly RunLimits[] = [];
+  deletedAccounts: readonly string[] = [];
   listProblems: ProblemLister = () => ({ total: 0 });
 
   constructor(options: MasterCoreOptions) {

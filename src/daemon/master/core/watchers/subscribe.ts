@@ -96,8 +96,15 @@ export function publishRunLimits(context: Context): void {
       publishEvent(context, group, 'RUN_LIMITS', { type: 'RUN_LIMITS_UPDATED', ...visibleRunLimits(context, group) });
 }
 
-function visibleRunLimits({ runLimits }: Context, { authorizer }: SubscriberGroup): Pick<api.Event, 'run_limits'> {
-  return { run_limits: runLimits.filter(({ role }) => authorizer?.seesQuota(role) !== false) };
+function visibleRunLimits(
+  { deletedAccounts, runLimits }: Context,
+  { authorizer }: SubscriberGroup,
+): Pick<api.Event, 'deleted_accounts' | 'run_limits'> {
+  const seesQuota = (role: string) => authorizer?.seesQuota(role) !== false;
+  return {
+    run_limits: runLimits.filter(({ role }) => seesQuota(role)),
+    deleted_accounts: seesQuota('*') ? [...deletedAccounts] : [],
+  };
 }
 
 /** Returns the requested kinds. A subscription to all default kinds also includes the counts. */
