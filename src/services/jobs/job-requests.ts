@@ -21,7 +21,7 @@ import { authorOf, isRunFinished, isStopping, type Job, type Run } from '../reco
 import { manualRunId } from '../records/run-id.js';
 import { isDeepEqual } from '../spec/configuration.js';
 import { selectPins } from '../spec/image-digests.js';
-import type { JobSpec, RunSpec, Schedule } from '../spec/job-spec.js';
+import { type JobSpec, type RunSpec, type Schedule, withRunSettings } from '../spec/job-spec.js';
 import { validateBatchSettings, validateJobDependencies } from '../spec/rules/batch-rules.js';
 import {
   cycleMessage,
@@ -436,8 +436,7 @@ function prepareRun(
     return refuse(409, `cannot start job "${spec.id}": ${exceeded}. Stop some, or use an array`);
   const now = host.now.unixMs;
   const own = {
-    ...spec.run,
-    ...settings,
+    ...withRunSettings(spec.run, settings),
     ...(rest && { array: rest.array, nodes: undefined }),
     env: { ...spec.run.env, ...env },
     ...(args === undefined ? {} : { cmd: undefined, args }),

@@ -13,7 +13,7 @@ import type { ProjectChange } from '../core/protocol/project-protocol.js';
 import type { AppChange, ServicesChange } from '../core/protocol/protocol.js';
 import { servesScope } from '../placement/required-features.js';
 import { hasPrivatePorts } from '../spec/app-traits.js';
-import type { JobSpec } from '../spec/job-spec.js';
+import { type JobSpec, withRunSettings } from '../spec/job-spec.js';
 import {
   featureLevelOf,
   JOURNAL_FEATURE_LEVEL,
@@ -222,6 +222,6 @@ function featuresOfJobChange(change: JobChange, job: JobSpec | undefined): reado
   if (change.type === 'change-run') return change.action === 'resume' ? [] : [RUN_CHANGES_FEATURE];
   if (change.type === 'set-priority') return ['priority'];
   if (change.type !== 'run-job' || job === undefined) return [];
-  const features = newFeaturesOfRun({ ...job, run: { ...job.run, ...change.settings } }, change.after);
+  const features = newFeaturesOfRun({ ...job, run: withRunSettings(job.run, change.settings) }, change.after);
   return change.isSuspended ? [...features, RUN_CHANGES_FEATURE] : features;
 }

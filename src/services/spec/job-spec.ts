@@ -45,9 +45,16 @@ export interface BatchSettings {
 }
 
 /** The settings that a single run may override. An absent key keeps the job's value. */
-export type RunSettings = BatchSettings & { readonly maxLaunchDelaySeconds?: number } & Partial<
-    Pick<RunSpec, 'constraints' | 'interactive' | 'startAt'>
-  >;
+export type RunSettings = BatchSettings &
+  Partial<Pick<RunSpec, 'interactive' | 'startAt'>> & {
+    readonly maxLaunchDelaySeconds?: number;
+    /** Constraints that apply in addition to the job's, which may have changed by the time of a retry. */
+    readonly addedConstraints?: RunSpec['constraints'];
+  };
+
+export function withRunSettings(run: RunSpec, { addedConstraints, ...settings }: RunSettings = {}): RunSpec {
+  return { ...run, ...settings, ...(addedConstraints && { constraints: [...run.constraints, ...addedConstraints] }) };
+}
 
 export interface RunSpec extends ImageSettings, BatchSettings {
   readonly cmd?: string | undefined;

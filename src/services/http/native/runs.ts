@@ -94,7 +94,7 @@ export function runChangeOf({ id, run }: JobSpec, body: RunRequest): JobChange {
   const overrides = {
     ...(interactive && { interactive }),
     ...(body.start_at !== undefined && { startAt: Date.parse(body.start_at) }),
-    ...(avoided.length > 0 && { constraints: [...run.constraints, ...expandSelector('hostname', { not: avoided })] }),
+    ...(avoided.length > 0 && { addedConstraints: expandSelector('hostname', { not: avoided }) }),
   };
   const isAttached = readsAllOutput({ attached, attachedRanks }, { ...run, ...batch.settings });
   return {

@@ -73,6 +73,16 @@ it('keeps one run of a leased job off the given hosts, in addition to its own co
   expect((await ask('POST', 'runs', { job: REPORT.name, avoid_hosts: [''] })).status).toBe(422);
 });
 
+it("retries a run that avoids hosts with the job's current constraints", async () => {
+  const { act, apply, ask } = await startNativePort();
+  await apply([{ ...REPORT, where: { rack: 'r1' } }]);
+  const { name } = (await ask('POST', 'runs', { job: REPORT.name, avoid_hosts: ['b'] })).json;
+  await act('run', name, 'stop');
+  await apply([{ ...REPORT, where: { rack: 'r2' } }]);
+  const retry = (await act('run', name, 'retry')).json.name;
+  expect((await ask('GET', `runs/${retry}`)).json.definition.where).toEqual({ rack: 'r2', hostname: { not: 'b' } });
+});
+
 it('stores no receipt for a renewal', async () => {
   const { apply, ask, dispatcher } = await startNativePort();
   await apply([{ ...REPORT, schedule: '0 3 * * *' }], LEASED);
