@@ -8,7 +8,6 @@ import { assert, unreachable } from '../../base/assert.js';
 import type { Instant } from '../../base/clock.js';
 import type { Core } from '../../base/core.js';
 import { runDueTimers } from '../../base/timers.js';
-import { topLevelRole } from '../../wire/validation/roles.js';
 import { isDeepEqual } from '../spec/configuration.js';
 import { handleAgentReturns } from './agents/agent-returns.js';
 import { applyAgentUpdates } from './agents/maintenance-drain.js';
@@ -188,13 +187,14 @@ export class ServicesCore implements Core<ServicesEvent, ServicesEffect> {
       case 'secrets':
         handleSecretListChange(context, event);
         break;
-      case 'teams':
-        for (const name of state.teams.keys())
-          if (!event.teams.has(name)) options.jobs?.purgeArchive(({ role }) => topLevelRole(role) === name, jobsHost);
+      case 'teams': {
+        const before = state.teams;
         state.teams = event.teams;
+        options.jobs?.teamsChanged(before, jobsHost);
         context.invalidateCapacity();
         context.offerManager.reconsiderOffersForCapabilities();
         break;
+      }
       case 'usage':
         state.usage = event.usage;
         autoscaleApps(context);

@@ -4,6 +4,7 @@
  */
 
 import type { Instant } from '../../base/clock.js';
+import { type Teams, teamOf } from '../../security/rules/teams.js';
 import { labelOfJob } from '../../wire/job-label.js';
 import type { ArchivedJob, FinishedJob, JobArchiveView } from '../core/protocol/job-archive.js';
 import type { JobSchedulerContext } from '../core/protocol/job-hooks.js';
@@ -68,7 +69,7 @@ export class JobArchive implements JobArchiveView {
       }
     }
     this.entries = new Map(all.sort((a, b) => a.endedAt - b.endedAt).map((entry) => [entry.id, entry]));
-    [this.#oldest] = all;
+    this.#recordTeams(host);
   }
 
   add(finished: FinishedJob, host: JobSchedulerContext): void {
@@ -78,6 +79,7 @@ export class JobArchive implements JobArchiveView {
     const entry = {
       id: spec.id,
       role: spec.run.role,
+      teamUser: teamUserOf(host.teams, spec.run.role),
       users: hostUsersOf(spec.run),
       label: submission && labelOfJob(spec),
       account: submission?.account,
@@ -119,6 +121,27 @@ export class JobArchive implements JobArchiveView {
     for (const entry of [...this.entries.values()].filter(matches)) this.remove(entry.id, host);
   }
 
+  /** Deletes the entries of teams that no longer exist, even if no scheduler has seen the deletion. */
+  teamsChanged(before: Teams, host: JobSchedulerContext): void {
+    const { teams } = host;
+    this.purge(({ role, teamUser = teamUserOf(before, role) }) => {
+      return teamUser !== undefined && teamUser !== teamUserOf(teams, role);
+    }, host);
+    this.#recordTeams(host);
+  }
+
+  /** Assigns the entries that are older than the team of their role to that team. */
+  #recordTeams(host: JobSchedulerContext): void {
+    for (const before of this.entries.values()) {
+      const teamUser = before.teamUser ?? teamUserOf(host.teams, before.role);
+      if (teamUser === before.teamUser) continue;
+      const entry = { ...before, teamUser };
+      this.entries.set(entry.id, entry);
+      host.put({ kind: 'archived-job', entry });
+    }
+    [this.#oldest] = this.entries.values();
+  }
+
   /**
    * Deletes the oldest entries that have expired or exceed a limit. `otherRuns` is the number of finished runs outside the
    * archive. Expiry by age is suspended while `postponedMs` is positive.
@@ -151,6 +174,11 @@ export class JobArchive implements JobArchiveView {
 /** Returns when the job was last changed or its last run ended, whichever is later, in Unix ms. */
 export function lastActivityOf({ version }: Job, runs: readonly Run[]): number {
   return Math.max(Date.parse(version), ...runs.map(({ endedAt = 0 }) => endedAt));
+}
+
+function teamUserOf(teams: Teams, role: string): string | undefined {
+  const team = teamOf(teams, role);
+  return team && (team.policy.host_user ?? '');
 }
 
 function removeRecord({ data, id }: ArchivedJob, host: JobSchedulerContext): void {

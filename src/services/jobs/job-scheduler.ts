@@ -125,6 +125,10 @@ export class JobScheduler implements JobSchedulerHooks {
     this.#table.archive.purge(matches, host);
   }
 
+  teamsChanged(before: JobSchedulerContext['teams'], host: JobSchedulerContext): void {
+    this.#table.archive.teamsChanged(before, host);
+  }
+
   request({ change, id }: JobEvent, host: JobSchedulerContext): void {
     const answer = this.#apply(change, this.#requestContext(host));
     host.push({ type: 'afterPersist', kind: 'job-answer', id, answer });

@@ -22,6 +22,8 @@ export interface FinishedJob {
 export interface ArchivedJob {
   readonly id: string;
   readonly role: string;
+  /** The Unix user of the role's team, which distinguishes teams of the same name. Undefined if the role has no team. */
+  readonly teamUser?: string | undefined;
   /** The Unix users of its tasks, which decide together with the role who may see it. */
   readonly users: readonly string[];
   /** The label of a submission, and the account that the label belongs to. */

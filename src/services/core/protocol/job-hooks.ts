@@ -101,8 +101,10 @@ export interface JobSchedulerHooks {
   load(records: readonly JobRecord[], host: JobSchedulerContext): void;
   /** Adds the stored entries of the job archive, which arrive after the other records. */
   loadArchive(entries: readonly ArchivedJob[], host: JobSchedulerContext): void;
-  /** Deletes archived jobs, so that a new team or project does not inherit those of a deleted one with its name. */
+  /** Deletes archived jobs, so that a new project does not inherit those of a deleted one with its name. */
   purgeArchive(matches: (entry: ArchivedJob) => boolean, host: JobSchedulerContext): void;
+  /** Called when the teams have changed, and when they first arrive after a takeover. `before` is then empty. */
+  teamsChanged(before: Teams, host: JobSchedulerContext): void;
   request(event: JobEvent, host: JobSchedulerContext): void;
   /**
    * Validates the definitions and new runs in `changes` without applying them. Returns a refusal, or undefined if all

@@ -1,13 +1,21 @@
 /** Unnamed jobs that ended more than a day ago, as clients of the APIs see them. */
 import { expect, it } from 'vitest';
+import type { JobSchedulerContext } from '../../../../src/services/core/protocol/job-hooks.js';
+import { JobArchive } from '../../../../src/services/jobs/job-archive.js';
 import { ROLE } from '../../../sim/services/reserving-cluster.js';
 import { startNativePort } from './native-fixture.js';
 
 const HOUR_MS = 3_600_000;
 const JOB = { kind: 'job', cmd: './sweep', role: ROLE, labels: { 'mesoctl.name': 'sweep' } };
 
+/** Returns the event that lists one team with this Unix user, or no team. */
+function teamsWith(host_user?: string) {
+  const teams = host_user === undefined ? [] : [{ name: ROLE, policy: { host_user } }];
+  return { kind: 'teams', teams: new Map(teams.map((team) => [team.name, team])) } as const;
+}
+
 /** Runs an array whose index 2 fails, and lets a weekend pass. */
-async function startOnMonday() {
+async function startOnMonday(teams = teamsWith()) {
   const lab = await startNativePort();
   const { as, converge, port, report, world } = lab;
   const { job, name: run } = (await as('ann').ask('POST', 'runs', { document: { ...JOB, array: '1-3' } })).json;
@@ -19,6 +27,7 @@ async function startOnMonday() {
     world.post({ kind: 'tick' });
     world.advance(1_000);
   };
+  world.post(teams);
   wait(64);
   const get = (path: string, authorization = 'ann') => port.ask('GET', path, undefined, { authorization });
   return { ...lab, get, job: job as string, run: run as string, wait };
@@ -101,4 +110,34 @@ it('deletes the archived jobs of a deleted team', async () => {
     return machine.jobs.findJob(job) !== undefined;
   };
   expect([setTeams(ROLE, 'other'), setTeams(ROLE), setTeams()]).toEqual([true, true, false]);
+});
+
+it.each([
+  ['still exists', '70001', '70001', true],
+  ['was deleted', '70001', undefined, false],
+  ['was deleted and created again', '70001', '70002', false],
+  ['was created after the job, and still exists', undefined, '70001', true],
+  ['was created after the job, and deleted', undefined, undefined, false],
+])('keeps or deletes an archived job at a takeover if its team %s', async (_, first, last, isKept) => {
+  const { job, machine, world } = await startOnMonday(teamsWith(first));
+  world.post(teamsWith('70001'));
+  world.settle();
+  world.restart();
+  world.post(teamsWith(last));
+  world.settle();
+  const isStored = [...world.stored.values()].some(({ kind }) => kind === 'archived-job');
+  expect([machine.jobs.findJob(job) !== undefined, isStored]).toEqual([isKept, isKept]);
+});
+
+it.each([
+  ['70001', 1],
+  ['70002', 0],
+])('checks the team of an entry that is loaded after the teams (user %s)', async (user, count) => {
+  const { machine, world } = await startOnMonday(teamsWith('70001'));
+  const entries = [...machine.jobs.archive.entries.values()];
+  const archive = new JobArchive();
+  const host = { teams: teamsWith(user).teams, remove: () => {} } as unknown as JobSchedulerContext;
+  archive.teamsChanged(new Map(), host);
+  archive.load(entries, world.core.jobs.jobs, host);
+  expect(archive.entries.size).toBe(count);
 });
