@@ -10,7 +10,7 @@ if (name === undefined || name === '--help') {
   console.log(
     'Usage: npm run bench -- NAME [ARGUMENT...]\nThe header of test/bench/NAME.ts describes the arguments.\n',
   );
-  for (const [key, { summary }] of Object.entries(BENCHMARKS)) console.log(`  ${key.padEnd(17)}${summary}`);
+  for (const [key, { summary }] of Object.entries(BENCHMARKS)) console.log(`  ${key.padEnd(22)}${summary}`);
 } else if (Object.hasOwn(BENCHMARKS, name)) {
   const { nodeFlags = [] } = BENCHMARKS[name];
   const child = spawn(process.execPath, [...nodeFlags, '--import', 'tsx', `test/bench/${name}.ts`, ...args], {
