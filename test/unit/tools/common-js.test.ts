@@ -46,14 +46,21 @@ test('fails if a variable that is exported by value is reassigned', async () => 
 });
 
 describe('the patches of oclif', () => {
-  const INDEX = 'const node_os_1 = require("node:os");\nrequire("./util/os");\ncheckNodeVersion();\n';
+  const INDEX =
+    'const node_os_1 = require("node:os");\nrequire("./util/os");\nrequire("./config/config");\ncheckNodeVersion();\n';
   const OS = `exports.isWsl = async () => (await import('wsl-utils')).isWsl;`;
+  const CONFIG = 'exports.load = async function () { this.theme = await this.loadTheme(); };';
 
   async function bundle(changed: Readonly<Record<string, string>>): Promise<string | undefined> {
     const root = mkdtempSync(join(tmpdir(), 'mesoctl-oclif-'));
     onTestFinished(() => rmSync(root, { recursive: true }));
     const lib = join(root, '@oclif/core/lib');
-    for (const [name, text] of Object.entries({ 'index.js': INDEX, 'util/os.js': OS, ...changed })) {
+    for (const [name, text] of Object.entries({
+      'index.js': INDEX,
+      'util/os.js': OS,
+      'config/config.js': CONFIG,
+      ...changed,
+    })) {
       mkdirSync(dirname(join(lib, name)), { recursive: true });
       writeFileSync(join(lib, name), text);
     }
@@ -66,9 +73,9 @@ describe('the patches of oclif', () => {
     return outputFiles[0]?.text;
   }
 
-  test('remove the version check and the detection of WSL, and defer imports', async () => {
+  test('remove the version check, the theme and the detection of WSL, and defer imports', async () => {
     const text = await bundle({});
-    expect(text).not.toMatch(/checkNodeVersion|wsl-utils/);
+    expect(text).not.toMatch(/checkNodeVersion|loadTheme|wsl-utils/);
     expect(text).toContain('node_os_1 = new Proxy');
   });
 
