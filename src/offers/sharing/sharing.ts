@@ -140,7 +140,7 @@ export class Sharing implements AllocatorSharing {
     }
     const agent = this.keeps.byAgent.size === 0 ? undefined : this.context.ledger.agentOfId.get(task.agentId);
     const placed = agent && this.#places.onTaskAdded(agent, tenant, task);
-    const turn = agent && this.#turns.onTaskAdded(agent, tenant);
+    const turn = agent && this.#turns.onTaskAdded(agent, tenant, task.resources);
     const isReplacement = tenant.losses.replace(placed, turn !== undefined, task.name);
     if (turn?.isAboveShare === true && !isReplacement) tenant.takeExtra(task.isService ? 'service' : 'other', nowMs);
   }

@@ -55,6 +55,8 @@ export class Taker {
   readonly triedAtMs = new WeakMap<AgentState, number>();
   /** The agents on which its tasks have just ended. They are tried at once. */
   readonly vacatedAgents = new Set<AgentState>();
+  /** The task that it has launched in its last turn. Undefined after an unused turn or a REVIVE. */
+  lastLaunched: Resources | undefined;
   fairShare = 0;
   lastTurnAtMs = -1;
   restsUntilMs = Number.NEGATIVE_INFINITY;
@@ -99,6 +101,7 @@ export class Taker {
    */
   onRevived(nowMs: number): void {
     this.#revivedAtMs = nowMs;
+    this.lastLaunched = undefined;
     if (this.#restsAfter === 'guess') this.restsUntilMs = Number.NEGATIVE_INFINITY;
     const hasTurn = (agent: AgentState) =>
       [...this.turns].some((turn) => turn.agent === agent && turn.reason === 'loss');
@@ -130,6 +133,7 @@ export class Taker {
 
   /** Starts a rest, unless it is likely that only this agent did not suit the framework. */
   onTurnUnused({ isAboveShare, isFirstForLoss, offer, reason, sinceMs }: Turn, nowMs: number): void {
+    this.lastLaunched = undefined;
     // A decline may mean that the offer was too small. A framework that holds a larger one would only idle more.
     this.#guessFactor = offer === undefined ? DECLINED_GUESS_FACTOR : 1;
     if (isFirstForLoss || Math.max(this.#launchedAtMs, this.#lostAtMs) > sinceMs) return;
@@ -210,11 +214,11 @@ export class Taker {
 
   /**
    * Prefers the agents that have room for a lost task and were not tried for it, then the least recently tried, then
-   * those with most room. No agent is left out, because the next task may be smaller than any so far.
+   * those with most room.
    */
   sort(agents: readonly AgentState[]): readonly AgentState[] {
     const size = this.neededSize;
-    return agents
+    return this.#withoutTooSmall(agents)
       .map((agent) => ({
         agent,
         fits: Number(this.isUntried(agent) && this.lacksTaskFor(agent) && this.batch.hasRoomFor(agent, size)),
@@ -223,6 +227,16 @@ export class Taker {
       }))
       .sort((a, b) => b.fits - a.fits || a.triedAtMs - b.triedAtMs || b.cpus - a.cpus)
       .map(({ agent }) => agent);
+  }
+
+  /**
+   * While the framework launches, a turn on an agent that is too small for such a task would only delay the next one.
+   * Otherwise no agent is left out, because its next task may be smaller than any so far.
+   */
+  #withoutTooSmall(agents: readonly AgentState[]): readonly AgentState[] {
+    const size = this.tenant.losses.count === 0 ? this.lastLaunched : undefined;
+    const suitable = size === undefined ? [] : agents.filter((agent) => this.batch.hasRoomFor(agent, size));
+    return suitable.length > 0 ? suitable : agents;
   }
 
   /** Whether the agent has had no turn since the last loss. */

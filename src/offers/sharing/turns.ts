@@ -65,9 +65,10 @@ export class Turns {
   }
 
   /** Records a launch, and returns the turn that it uses. That lasts for the other tasks of the same offer. */
-  onTaskAdded(agent: AgentState, tenant: Tenant): Turn | undefined {
+  onTaskAdded(agent: AgentState, tenant: Tenant, resources: Resources): Turn | undefined {
     const turn = this.#turns.get(agent);
     if (turn?.tenant !== tenant) return undefined;
+    turn.taker.lastLaunched = resources;
     this.#used.add(turn);
     return turn;
   }

@@ -152,4 +152,16 @@ export const REPORTED = {
   },
   /** Beside tasks of an hour, drained instances move to another reserved agent. */
   drainWithReservedAgents: { ...drainBesideLongTasks, arrangement: 'reserved' as const },
+  /** Toil gets its share although the services leave too little room for its tasks on one of two agents. */
+  streamBesideCrowdedAgent: {
+    ...cluster,
+    seed: 197_967_529,
+    owner: 'aurora',
+    role: 'shop',
+    requestsOffers: false,
+    services: [service('s0', 0.5, 3), service('s1', 1.5), service('s2', 1)],
+    toil: { role: 'toil', cpus: 1.5, seconds: 40 },
+    array: { role: 'ml', cpus: 1, mem: 32, seconds: 200, hasLimit: false },
+    steps: [{ do: 'add', cpus: 0.5 }, { do: 'surge', service: 's1' }, { do: 'measure' }],
+  },
 } satisfies Record<string, Scenario>;
