@@ -2,10 +2,11 @@
  * Runs the CLI for a master whose heap is measured (`node --expose-gc`). It answers each message from the parent with
  * the heap size after a full GC. Resident memory would reflect GC timing more than live data.
  */
-import { setFlagsFromString } from 'node:v8';
+import { setV8Flag } from '../../base/system/v8-flags.js';
 
-// Flushing unused bytecode would shrink the heap and distort the measurement.
-setFlagsFromString('--no-flush-bytecode');
+// Flushing unused bytecode would shrink the heap and distort the measurement. So would releasing the code cache, which is
+// not used after this.
+setV8Flag('--no-flush-bytecode');
 
 process.on('message', () => {
   // Collect twice, because the first GC only drops the references to off-heap memory.
