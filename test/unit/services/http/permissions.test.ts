@@ -91,14 +91,15 @@ describe('the defaults of an account', () => {
     expect(await ann('POST', '/v2/apps', { ...APP, id: '/x', role: 'b' })).toBe(403);
   });
 
-  it.each([{}, { roles: ['a', 'b'], runAs: ['x', 'y'] }, { roles: ['a/%'], runAs: ['nobody'] }])(
-    'are empty for the bounds %j',
-    async (bounds) => {
-      const { accounts, open } = await start();
-      accounts.set('ann', { level: 'operate', ...bounds });
-      expect(await (await open('ann', '/mesoctl/v1/defaults')).json()).toEqual({});
-    },
-  );
+  it.each([
+    [{}, {}],
+    [{ roles: ['a', 'b'], runAs: ['x', 'y'] }, { fallbackRole: 'a' }],
+    [{ roles: ['a/%'], runAs: ['nobody'] }, {}],
+  ])('have no role and no user for the bounds %j', async (bounds, defaults) => {
+    const { accounts, open } = await start();
+    accounts.set('ann', { level: 'operate', ...bounds });
+    expect(await (await open('ann', '/mesoctl/v1/defaults')).json()).toEqual(defaults);
+  });
 });
 
 it('names the object in the audit line of a request whose level is too low', async () => {
