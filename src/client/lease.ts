@@ -141,10 +141,10 @@ class HeldLease implements Lease {
 
   async confirm({ renew = false } = {}): Promise<boolean> {
     const calledAtMs = this.#source.clock.now().monotonicMs;
-    const isInDoubt = () =>
+    const needsRenewal = () =>
       renew ? this.#since.monotonicMs < calledAtMs : this.#leftMs <= 0 && this.#since.monotonicMs <= calledAtMs;
     if (renew) void this.#renew(calledAtMs + this.#ttlMs * RENEW_TTL_FRACTION, this.#graceMs?.());
-    while (!this.lost.aborted && isInDoubt()) await this.#changed.promise;
+    while (!this.lost.aborted && needsRenewal()) await this.#changed.promise;
     return !this.lost.aborted;
   }
 

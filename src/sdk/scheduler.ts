@@ -35,7 +35,7 @@ export type TaskReference = string | scheduler.Call_Reconcile_Task;
  * - `RESCIND`, `RESCIND_INVERSE_OFFER`: An offer is no longer valid.
  * - `INVERSE_OFFER`: A request to vacate an agent for maintenance. Answer it with {@link Scheduler.call}.
  * - `UPDATE_OPERATION_STATUS`: The `status` of an operation that has an id.
- * - `DISCONNECTED`: The subscription is lost, and all offers with it. The scheduler resubscribes by itself.
+ * - `DISCONNECTED`: The subscription is lost, and all offers with it. The scheduler resubscribes automatically.
  *
  * Data from an executor is a `Buffer`, so `String(data)` decodes it as UTF-8.
  */

@@ -94,7 +94,7 @@ function readTrusted(directory: string, name: string): Buffer | undefined {
   }
 }
 
-/** Whoever can change the parent of the shared directory can also change the program, so only a user's parent is checked. */
+/** The parent of the shared directory is the program itself, so only the parent of a user's cache needs a check. */
 function isTrustedDirectory(directory: string, shared: string): boolean {
   return isTrusted(lstatSync(directory)) && (directory === shared || isTrusted(lstatSync(dirname(directory))));
 }

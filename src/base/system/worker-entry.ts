@@ -9,7 +9,7 @@ import { resetHeapFlags } from './heap-flags.js';
 
 if (isMainThread) resetHeapFlags([...process.execArgv, ...(process.env.NODE_OPTIONS ?? '').split(' ')]);
 const dist = fileURLToPath(import.meta.url.slice(0, import.meta.url.lastIndexOf('/dist/') + '/dist/'.length));
-// The environment of a worker process may be a task's, whose paths the agent's workers must not use.
+// A worker process may act for a task, so it uses only the program's cache, and no directory from its environment.
 const loader = new CachedCodeLoader(dist, isMainThread ? {} : process.env);
 loader.load(fileURLToPath(import.meta.url).replace(/\.js$/, '.cjs'));
 // A worker may drop its privileges at its first message, and most workers are killed instead of exiting.

@@ -82,7 +82,7 @@ async function matchJobs(reference: string, session: ServicesSession, use: NameU
   if (found !== undefined) return found;
   const archived = await findArchivedJobs(reference, session);
   if (archived !== undefined && !use.isDestructive) return archived;
-  // Otherwise a repeated command would go on to the earlier jobs of the label.
+  // Otherwise a repeated command would select the earlier jobs of the label.
   if (archived !== undefined)
     throw new MesoError(
       'NOT_FOUND',

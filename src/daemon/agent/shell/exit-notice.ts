@@ -1,4 +1,4 @@
-/** Appends the cause of its end to the log of a job's task, unless the command exited by itself. */
+/** Appends the cause of termination to the log of a job's task that was stopped or killed. */
 
 import { constants } from 'node:fs';
 import { open } from 'node:fs/promises';
@@ -20,7 +20,7 @@ const KILL_CAUSES: Partial<Record<checkpoint.KillIntent_Cause, string>> = {
   PREEMPTED: 'was preempted',
 };
 
-/** Returns a phrase that follows "the task". Undefined if the command exited by itself. */
+/** Returns a phrase that follows "the task". Undefined if the task was neither stopped nor killed. */
 export function describeTaskExit(
   { container: { kill }, killCause, preemption }: Pick<TaskView, 'container' | 'killCause' | 'preemption'>,
   { limitation, waitStatus = 0 }: Pick<ContainerTermination, 'limitation' | 'waitStatus'>,
