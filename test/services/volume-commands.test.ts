@@ -9,6 +9,7 @@ import { afterAll, beforeAll, expect } from 'vitest';
 import { assertPresent } from '../../src/base/assert.js';
 import { OperatorClient } from '../../src/client/operator-client.js';
 import { encodeTarHeader } from '../../src/runtime/archive/tar-writer.js';
+import { FRAMEWORK_ID_DIGITS, FRAMEWORK_ID_PREFIX } from '../../src/wire/app-reservations.js';
 import type * as mesos from '../../src/wire/gen/mesos.js';
 import { CommandHost } from '../e2e/cli-process.js';
 import { API_POLL, requestApi, type ServicesCluster, startServicesCluster } from '../e2e/services-fixture.js';
@@ -269,9 +270,9 @@ step('moves an instance through a pipe, and deletes the old copy after confirmat
 });
 
 step('rescues an orphan into a new app with two volumes, and deletes the orphan', async () => {
-  const { frameworkId } = await (await api('/v2/info')).json();
+  // The scheduler would free a reservation with its current framework id before the volume is created.
   await createVolume('old-data', {
-    marathon_framework_id: frameworkId,
+    marathon_framework_id: FRAMEWORK_ID_PREFIX + '0'.repeat(FRAMEWORK_ID_DIGITS),
     marathon_task_id: `old.instance-${crypto.randomUUID()}`,
   });
   expect(await list('--orphaned')).toMatchObject([{ app: '/old', size_mb: 5 }]);

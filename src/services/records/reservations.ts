@@ -94,8 +94,8 @@ export interface Reservation {
   /** The copies with possibly newer data that were seen after this snapshot restore. Their agents may have left since. */
   readonly seenCopies?: { readonly restoreCount: number; readonly copies: readonly SeenCopy[] } | undefined;
   /**
-   * True for an orphaned reservation that an operator has deleted. Only the copy on the agent that the operator named
-   * is destroyed.
+   * True for an orphaned reservation that an operator has deleted, or that had no volumes. Only the volumes in `place`
+   * are destroyed, and only on that agent.
    */
   readonly wasOrphan?: true | undefined;
   /**

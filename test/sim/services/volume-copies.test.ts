@@ -1,5 +1,7 @@
 /** Tests that copies of a volume, from a cloned disk or a move, are not mistaken for each other. */
 import { expect, it } from 'vitest';
+import { withoutVolume } from '../../../src/offers/resources/operations.js';
+import { Resources } from '../../../src/offers/resources/resources.js';
 import type { ServicesChange } from '../../../src/services/core/protocol/protocol.js';
 import { lineageOf } from '../../../src/services/core/state/backup-jobs.js';
 import type { ApiRequest } from '../../../src/services/http/api-request.js';
@@ -69,6 +71,24 @@ it('retains the copy of a deleted orphan on another agent', () => {
   converge();
   request({ type: 'delete-orphan', instanceId, agentId: 'a2' });
   expect(sim.core.view.orphans()).toMatchObject([{ agentId: 'a1', instanceId }]);
+});
+
+it('retains a volume that appears in an empty orphan while that is being freed', () => {
+  const { converge, idOn, scale, sim } = startDatabase();
+  const instanceId = idOn('a1');
+  scale(0);
+  const withVolume = sim.cluster.totals.get('a1') ?? expect.unreachable();
+  sim.stored.delete(`reservation ${instanceId}`);
+  sim.cluster.totals.set('a1', Resources.of(withVolume.toWire().map(withoutVolume)));
+  sim.restart();
+  sim.cluster.totals.set('a1', withVolume);
+  sim.isStreamStalled = true;
+  converge();
+  sim.isStreamStalled = false;
+  sim.tellOf('a1');
+  converge();
+  expect(sim.cluster.totals.get('a1')?.persistentVolumes()).toEqual(withVolume.persistentVolumes());
+  expect(sim.core.view.orphans()).toMatchObject([{ instanceId, volumes: [{ containerPath: 'data' }] }]);
 });
 
 it('lists a volume that was added while the app was stopped', async () => {

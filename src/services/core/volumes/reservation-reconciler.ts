@@ -3,7 +3,7 @@
  * uncertain state.
  *
  * Invariant: a volume is destroyed only if its record says "released". A volume without a record is retained, and so
- * is a failed or lost volume that reappears.
+ * is a failed or lost volume that reappears, and a volume that an orphan gains after it was released.
  */
 
 import type { TimerHandle } from '../../../base/timers.js';
@@ -106,6 +106,7 @@ export class ReservationReconciler implements ReservationHandler {
   run(context: ServicesContext): void {
     if (!this.storage.run(context) && !this.#isDemandStale) return;
     reviewRestoredReservations(context);
+    retainGainedVolumes(context);
     freeEmptyOrphans(context);
     this.#isDemandStale = false;
     const { state, offerManager } = context;
@@ -181,7 +182,7 @@ export class ReservationReconciler implements ReservationHandler {
     const reservation = context.state.reservations.get(id);
     const { resources } = reserved;
     if (reservation === undefined) return [];
-    if (isCopy(context, reservation, offer)) return [];
+    if (isCopy(context, reservation, offer) || hasGainedVolume(reservation, resources)) return [];
     if (presenceOf(reservation) !== 'released' && resources.some(isVolume)) {
       if (resources.some((one) => isUsedVolume(reservation, one))) handleOfferedVolumes(context, reservation, offer);
       const others = mayTrim(reservation) ? resources.filter((one) => !isVolume(one)) : [];
@@ -307,6 +308,20 @@ function freeEmptyOrphans(context: ServicesContext): void {
         deleteOrphan(context, { type: 'delete-orphan', agentId, instanceId: entry.instanceId });
 }
 
+/** Makes a released orphan an ordinary orphan again if it has a volume that nobody has deleted. */
+function retainGainedVolumes(context: ServicesContext): void {
+  const { inventory, reservations } = context.state;
+  for (const one of [...reservations.all()])
+    if (one.wasOrphan && hasGainedVolume(one, inventory.of(one)?.resources ?? []))
+      deleteReservationRecord(context, one);
+}
+
+/** Whether a released orphan has a volume that it lacked, as far as the scheduler knew, when it was released. */
+function hasGainedVolume({ place, wasOrphan }: Reservation, resources: readonly mesos.Resource[]): boolean {
+  const isListed = ({ disk }: mesos.Resource) => place.volumes?.some(({ id }) => id === disk?.persistence?.id);
+  return wasOrphan === true && !resources.filter(isVolume).every(isListed);
+}
+
 function isEmptyOrphan(
   { state }: ServicesContext,
   { contents, frameworkId, instanceId, role }: InventoryEntry,
@@ -332,7 +347,7 @@ function updateInventory(
     inventory.update(agent, context.now.unixMs);
     for (const entry of inventory.onAgent(agent.id)) {
       const { instanceId } = entry;
-      if (isEmptyOrphan(context, entry)) context.volumes.invalidateDemand();
+      if (isEmptyOrphan(context, entry) || reservations.get(instanceId)?.wasOrphan) context.volumes.invalidateDemand();
       readIdentityReports(context, instanceId);
       const reservation = reservations.get(instanceId);
       if (reservation?.mayBeSplit === true) requestNewOffers(context, reservation.appId);
