@@ -3,12 +3,14 @@
  * to requests, and answers watchdog pings. It makes no decisions and never blocks on the disk.
  *
  * Invariants: each request settles once; `onEnded` is called at most once, and all later requests reject; mutating
- * requests that are pending at that point reject with OUTCOME_UNKNOWN.
+ * requests that are pending at that point reject with OUTCOME_UNKNOWN; no request times out because the process was
+ * suspended.
  */
 import { MessageChannel, type MessagePort, type Worker } from 'node:worker_threads';
 import { getErrorMessage, MesoError } from '../../base/error.js';
 import { fromPlainError } from '../../base/plain-error.js';
 import { type Deferred, deferred } from '../../base/system/deferred.js';
+import { setRunningTimeout } from '../../base/system/running-timeout.js';
 import { openWorker } from '../../base/system/worker.js';
 import type { NodeIdentity } from '../../security/identity.js';
 import type { MemberId } from '../core/configuration.js';
@@ -49,7 +51,7 @@ export interface MemberIdAndAddress {
 
 /** The open and propose timeouts match the Mesos defaults for --registry_fetch_timeout and --registry_store_timeout. */
 const OPEN_TIMEOUT_MS = 60_000;
-const PROPOSE_TIMEOUT_MS = 20_000;
+export const PROPOSE_TIMEOUT_MS = 20_000;
 const READ_TIMEOUT_MS = 10_000;
 const STATE_TIMEOUT_MS = 60_000;
 const SNAPSHOT_TIMEOUT_MS = 10 * 60_000;
@@ -67,8 +69,15 @@ type RequestFields<Kind extends WorkerRequest['kind']> = Omit<
 interface Pending {
   readonly resolve: (response: WorkerResponse) => void;
   readonly reject: (error: MesoError) => void;
-  readonly timer: NodeJS.Timeout;
+  readonly cancelTimeout: () => void;
   readonly changes: boolean;
+}
+
+/** The Raft worker has not answered a request in time. If the request changes something, it may still take effect. */
+export class RaftTimeoutError extends MesoError {
+  constructor(kind: string, timeoutMs: number, changes: boolean) {
+    super(changes ? 'OUTCOME_UNKNOWN' : 'TIMEOUT', `the Raft request ${kind} timed out after ${timeoutMs / 1000} s`);
+  }
 }
 
 export class RaftMember {
@@ -103,11 +112,10 @@ export class RaftMember {
 
   /** Resolves when directory and port are open. Rejects with WORK_DIR_*, PORT_IN_USE, NOT_ALLOWED, DISK or BAD_INPUT. */
   opened(): Promise<MemberIdAndAddress> {
-    const timer = setTimeout(
-      () => this.#onEnded(new MesoError('DISK', `opening the registry timed out after ${OPEN_TIMEOUT_MS / 1000} s`)),
-      OPEN_TIMEOUT_MS,
+    const cancelTimeout = setRunningTimeout(OPEN_TIMEOUT_MS, () =>
+      this.#onEnded(new MesoError('DISK', `opening the registry timed out after ${OPEN_TIMEOUT_MS / 1000} s`)),
     );
-    return this.#opened.promise.finally(() => clearTimeout(timer));
+    return this.#opened.promise.finally(cancelTimeout);
   }
 
   /** Proposes an entry, and resolves to its index and result once it is committed and applied locally. */
@@ -196,8 +204,10 @@ export class RaftMember {
       }
       this.#lastRequest += 1;
       const requestId = this.#lastRequest;
-      const timer = setTimeout(() => this.#settle(requestId)?.reject(timedOut(kind, timeoutMs, changes)), timeoutMs);
-      this.#pending.set(requestId, { resolve, reject, timer, changes });
+      const cancelTimeout = setRunningTimeout(timeoutMs, () =>
+        this.#settle(requestId)?.reject(new RaftTimeoutError(kind, timeoutMs, changes)),
+      );
+      this.#pending.set(requestId, { resolve, reject, cancelTimeout, changes });
       this.#post({ kind, requestId, ...fields } as unknown as RaftWorkerRequest);
     });
   }
@@ -206,7 +216,7 @@ export class RaftMember {
     const pending = this.#pending.get(requestId);
     if (pending === undefined) return undefined;
     this.#pending.delete(requestId);
-    clearTimeout(pending.timer);
+    pending.cancelTimeout();
     return pending;
   }
 
@@ -263,9 +273,4 @@ function expect<Kind extends WorkerResponse['kind']>(
 
 function threadFailed(name: string, what: string, cause?: unknown): MesoError {
   return new MesoError('INTERNAL', `the ${name} thread failed: ${what}`, { cause });
-}
-
-function timedOut(kind: string, timeoutMs: number, changes: boolean): MesoError {
-  const message = `the Raft request ${kind} timed out after ${timeoutMs / 1000} s`;
-  return new MesoError(changes ? 'OUTCOME_UNKNOWN' : 'TIMEOUT', message);
 }

@@ -1,10 +1,11 @@
-import { describe, expect, test } from 'vitest';
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import type { Instant } from '../../../src/base/clock.js';
 import { MesoError } from '../../../src/base/error.js';
 import { RaftRegistry, type RegistryRaftMember } from '../../../src/daemon/master/registry/raft-registry.js';
 import { isLeadershipLost } from '../../../src/daemon/master/registry/registry.js';
 import { encodeResults } from '../../../src/daemon/master/registry/registry-codec.js';
 import type { LeadershipView } from '../../../src/raft/node/protocol.js';
+import { RaftTimeoutError } from '../../../src/raft/node/raft-member.js';
 import { MemoryRegistryStore } from '../../harness/memory-registry.js';
 import { encodeRegistryState } from '../../harness/registry-state.js';
 
@@ -104,6 +105,7 @@ class Rig {
 }
 
 const unknown = () => new MesoError('OUTCOME_UNKNOWN', 'it was not answered');
+const timedOut = () => new RaftTimeoutError('propose', 20_000, true);
 const failureOf = (promise: Promise<unknown>): Promise<unknown> =>
   promise.then(
     () => undefined,
@@ -116,19 +118,34 @@ describe('RaftRegistry', () => {
     await rig.lead(3);
     const failure = failureOf(rig.registry.propose([OPERATION]));
     const entry = await rig.entry(2);
-    rig.passMs(20_000);
-    entry.fail(unknown());
+    entry.fail(timedOut());
     expect(await failure).toMatchObject({ code: 'TIMEOUT', message: expect.stringContaining('within 20 s') });
     expect(isLeadershipLost(await failure)).toBe(false);
   });
 
-  test('a write timeout that fires less than a millisecond early is still a TIMEOUT', async () => {
+  test('a suspended leader that learns of its successor from a failed write reports a leadership loss', async () => {
     const rig = new Rig();
     await rig.lead(3);
     const failure = failureOf(rig.registry.propose([OPERATION]));
     const entry = await rig.entry(2);
-    rig.passMs(19_999.1);
+    rig.passMs(60_000);
     entry.fail(unknown());
+    expect(await failure).toMatchObject({ code: 'OUTCOME_UNKNOWN' });
+  });
+
+  test('a write is retried for 20 s while the log is overloaded, not counting a suspension', async () => {
+    vi.useFakeTimers();
+    onTestFinished(() => void vi.useRealTimers());
+    const rig = new Rig();
+    await rig.lead(3);
+    const failure = failureOf(rig.registry.propose([OPERATION]));
+    await rig.entry(2);
+    rig.passMs(60_000);
+    for (let attempt = 0; attempt <= 20_000 / 20; attempt++) {
+      expect(rig.entries).toHaveLength(attempt + 2);
+      rig.entries.at(-1)?.fail(new MesoError('OVERLOADED', 'too many entries are uncommitted'));
+      await vi.advanceTimersByTimeAsync(20);
+    }
     expect(await failure).toMatchObject({ code: 'TIMEOUT' });
   });
 
@@ -147,20 +164,18 @@ describe('RaftRegistry', () => {
     const rig = new Rig();
     rig.picture('leader', 3);
     const entry = await rig.entry(1);
-    rig.passMs(20_000);
-    entry.fail(unknown());
+    entry.fail(timedOut());
     expect(await rig.firstFatal()).toMatchObject({ code: 'TIMEOUT' });
     expect(rig.told).toEqual(['recovering']);
   });
 
-  test('an unknown outcome after a leadership loss is not fatal, however late it arrives', async () => {
+  test('a timeout after a leadership loss is not fatal', async () => {
     const rig = new Rig();
     await rig.lead(3);
     const failure = failureOf(rig.registry.propose([OPERATION]));
     const entry = await rig.entry(2);
-    rig.passMs(20_000);
     rig.picture('follower', 4);
-    entry.fail(unknown());
+    entry.fail(timedOut());
     expect(isLeadershipLost(await failure)).toBe(true);
     expect(rig.fatal).toEqual([]);
   });
@@ -183,8 +198,7 @@ describe('RaftRegistry', () => {
     await rig.lead(3);
     const failure = failureOf(rig.registry.proposeToStore([OPERATION]));
     const entry = await rig.entry(2);
-    rig.passMs(20_000);
-    entry.fail(unknown());
+    entry.fail(timedOut());
     expect(await failure).toMatchObject({ code: 'TIMEOUT' });
     expect(rig.fatal).toEqual([]);
   });

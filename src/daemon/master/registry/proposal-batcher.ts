@@ -6,7 +6,7 @@
  */
 import type { Clock } from '../../../base/clock.js';
 import { getErrorMessage, MesoError, type MesoErrorCode } from '../../../base/error.js';
-import type { RaftMember } from '../../../raft/node/raft-member.js';
+import { PROPOSE_TIMEOUT_MS, type RaftMember, RaftTimeoutError } from '../../../raft/node/raft-member.js';
 import type * as registry from '../../../wire/gen/mesoctl-registry.js';
 import type { RegistryResult } from '../core/protocol.js';
 import {
@@ -33,12 +33,6 @@ interface Proposal {
 
 /** Retry delay while the log has too many uncommitted entries, in ms. */
 const OVERLOAD_PAUSE_MS = 20;
-/** Timeout of a registry write. It matches --registry_store_timeout of Mesos. */
-const STORE_TIMEOUT_MS = 20_000;
-/** Timer resolution. A timer can fire up to this much early. */
-const TIMER_GRAIN_MS = 1;
-/** Time for a suspended leader to learn of its successor after it resumes. */
-const RESUME_GRACE_MS = 1_000;
 /** Errors that definitively reject an entry: it is too large, or a member does not support its operations. */
 const REJECTION_CODES: ReadonlySet<MesoErrorCode> = new Set<MesoErrorCode>(['BAD_INPUT', 'REFUSED']);
 
@@ -131,21 +125,18 @@ export class ProposalBatcher {
   }
 
   async #proposeEntry(term: number, data: Uint8Array, features: number): Promise<Uint8Array> {
-    const { clock, leadTerm, propose } = this.#options;
-    const deadlineMs = clock.now().monotonicMs + STORE_TIMEOUT_MS;
-    for (;;) {
+    const { leadTerm, propose } = this.#options;
+    // The pauses are counted instead of measured, so that a suspension of this process does not use up the timeout.
+    for (let pausedMs = 0; ; pausedMs += OVERLOAD_PAUSE_MS) {
       if (leadTerm() !== term) throw new MesoError('NOT_LEADER', 'this master is no longer the leader');
       try {
         return (await propose(data, features)).result;
       } catch (error) {
+        const isOverloaded = error instanceof MesoError && error.code === 'OVERLOADED';
+        const isOver = isOverloaded ? pausedMs >= PROPOSE_TIMEOUT_MS : error instanceof RaftTimeoutError;
         // Report a timeout explicitly while still leading. OUTCOME_UNKNOWN would be mistaken for a loss of leadership.
-        const isOver = clock.now().monotonicMs + TIMER_GRAIN_MS >= deadlineMs;
-        if (isOver && leadTerm() === term) {
-          // After a suspension, this master may not have learned of a new leader yet.
-          await new Promise((resolve) => setTimeout(resolve, RESUME_GRACE_MS));
-          if (leadTerm() === term) throw storeTimedOut(error);
-        }
-        if (!(error instanceof MesoError) || error.code !== 'OVERLOADED') throw error;
+        if (isOver && leadTerm() === term) throw storeTimedOut(error);
+        if (!isOverloaded) throw error;
       }
       await new Promise((resolve) => setTimeout(resolve, OVERLOAD_PAUSE_MS));
     }
@@ -154,13 +145,8 @@ export class ProposalBatcher {
 
 function storeTimedOut(cause: unknown): MesoError {
   const why = 'the disks of a majority of the masters, or the network between them, are too slow';
-  return new MesoError(
-    'TIMEOUT',
-    `the cluster state could not be written within ${STORE_TIMEOUT_MS / 1000} s: ${why}`,
-    {
-      cause,
-    },
-  );
+  const message = `the cluster state could not be written within ${PROPOSE_TIMEOUT_MS / 1000} s: ${why}`;
+  return new MesoError('TIMEOUT', message, { cause });
 }
 
 /** Splits operations into runs of equal feature level, so that an unsupported one does not fail its neighbours. */
