@@ -47,8 +47,8 @@ beforeAll(async () => {
 
 afterAll(() => sweep(scratch));
 
-async function unpackArchive(architecture: string): Promise<string> {
-  const directory = join(scratch, `unpacked for ${architecture}`);
+async function unpackArchive(architecture: string, name = `unpacked for ${architecture}`): Promise<string> {
+  const directory = join(scratch, name);
   mkdirSync(directory);
   await execa('tar', ['-xzf', release().file(`-${architecture}.tar.gz`), '--strip-components=1'], { cwd: directory });
   return directory;
@@ -136,13 +136,18 @@ test('the bill of materials lists the bundled components, and each has a licence
   await annotate(`${components.length} components`);
 });
 
-test('the archive runs through a symlink from a path with spaces, and contains no build path', async () => {
+test('the archive runs through a symlink from a path with spaces', async () => {
   const directory = await ownArchive();
   const link = join(scratch, 'mesoctl');
   symlinkSync(join(directory, 'bin/mesoctl'), link);
   const ran = await execa(link, ['dev', '--', 'echo', 'hi'], { env: cleanEnvironment(), extendEnv: false });
   assert.equal(ran.stdout, 'hi');
   assert.doesNotMatch(ran.stderr, /warning/i);
+});
+
+test('the archive contains no build path', async () => {
+  // A copy that has been run also has a code cache, which names the copy's own directory.
+  const directory = await unpackArchive(process.arch, 'never run');
   const places = [`${projectRoot}/`, 'mesoctl-release'].flatMap((text) => ['-e', text]);
   assert.equal((await execa('grep', ['-rlF', ...places, '.'], { cwd: directory, reject: false })).stdout, '');
 });
