@@ -123,11 +123,6 @@ function redirectionLines(
   ];
 }
 
-/** Whether a line of a task's log is the notice that its output is redirected. */
-export function isRedirectionNotice(line: string): boolean {
-  return /^mesoctl: (?:output|stdout|stderr) goes to /.test(line);
-}
-
 /** Returns the file name that a task derives from `pattern`, given the value of each symbol. */
 export function expandOutputPattern(pattern: string, values: Readonly<Record<string, string | number>>): string {
   return pattern.replaceAll(SYMBOL, (_, width: string, symbol: string) =>

@@ -2,7 +2,6 @@
 import { withJobName } from '../../../base/text/format.js';
 import { taskLogsCommand } from '../../../services/api/messages/failure-remedy.js';
 import type { Verdict } from '../../../services/records/verdict.js';
-import { isRedirectionNotice } from '../../../services/spec/run-command.js';
 import { withEvidence } from '../../../views/explain/explanation.js';
 import type { WhyExplanation } from '../../../views/fields/health/problems.js';
 import type { Response_Match } from '../../../wire/gen/mesoctl-api.js';
@@ -47,10 +46,9 @@ export async function printExplanation(
   if (task === undefined) return console.print(formatWhyExplanation(shown, { agents }));
   const ofLog = log.length > 0 ? [taskLogsCommand(task)] : [];
   const commands = [...new Set([...(shown.commands ?? []), ...ofLog])];
-  const logLines = files.length === 0 ? log : log.filter((line) => !isRedirectionNotice(line));
   const lines = [
     ...files.flatMap(formatOutputFile),
-    ...(error === undefined ? formatLastLines(task, logLines) : [`The last log lines are unavailable: ${error}`]),
+    ...(error === undefined ? formatLastLines(task, log) : [`The last log lines are unavailable: ${error}`]),
   ];
   await console.print(formatWhyExplanation({ ...shown, commands }, { agents }));
   if (lines.length > 0) await console.print(`\n${lines.join('\n')}\n`);
