@@ -15,6 +15,7 @@ import { servesScope } from '../placement/required-features.js';
 import { hasPrivatePorts } from '../spec/app-traits.js';
 import { type JobSpec, withRunSettings } from '../spec/job-spec.js';
 import {
+  CONDITION_GROUPS_FEATURE,
   featureLevelOf,
   JOURNAL_FEATURE_LEVEL,
   newFeaturesOfApp,
@@ -83,6 +84,14 @@ export class FeatureGate {
     const known = [...this.#options.machine.view.agents.values()].filter(({ isAway }) => isAway !== true);
     if (known.length === 0 || known.some(({ features }) => features?.projects !== false)) return undefined;
     return `${subject} uses ${PROJECTS_FEATURE}, but every agent runs a version before 0.3.0: upgrade one first`;
+  }
+
+  /** Resolves to whether a run with a group of conditions would be accepted. False if the masters do not respond. */
+  allowsConditionGroups(): Promise<boolean> {
+    return this.#checkMasters('a run', [CONDITION_GROUPS_FEATURE]).then(
+      (conflict) => conflict === undefined,
+      () => false,
+    );
   }
 
   /**

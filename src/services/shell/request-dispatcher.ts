@@ -198,6 +198,10 @@ export class RequestDispatcher implements ActiveScheduler {
     return this.view.projects.size > 0 || (await this.#options.gate?.checkReleases('a project')) === undefined;
   }
 
+  async supportsConditionGroups(): Promise<boolean> {
+    return (await this.#options.gate?.allowsConditionGroups()) ?? true;
+  }
+
   listSecrets(names: readonly string[]): Promise<readonly SecretInfo[]> {
     return this.#options.listSecrets?.(names) ?? Promise.resolve([]);
   }

@@ -33,6 +33,8 @@ export interface ActiveScheduler {
   submitJobChange(change: JobChange, onAccepted?: OnAccepted): Promise<JobChangeResult>;
   /** Whether the masters and agents allow projects. Rejects with a MesoError if the masters do not respond. */
   supportsReleases(): Promise<boolean>;
+  /** Whether the versions of the masters allow groups of run conditions. Never rejects. */
+  supportsConditionGroups(): Promise<boolean>;
   /** Resolves once `jobs` has the job archive. Rejects with a MesoError if that takes too long. */
   loadArchive?(): Promise<void>;
   /** Asks the leading master for the metadata of these secrets, of all roles. The core's copy may lag behind. */

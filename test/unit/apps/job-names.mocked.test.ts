@@ -1,7 +1,7 @@
 /** Job commands distinguish a job whose name has a slash from JOB/RUN. */
 import { expect, test, vi } from 'vitest';
 import { withServicesSession } from '../../../src/cli/shared/sessions/services-session.js';
-import { resolveRunConditions } from '../../../src/cli/workloads/job/batch-request.js';
+import { resolveRunConditions } from '../../../src/cli/workloads/job/after-flags.js';
 import { showJob } from '../../../src/cli/workloads/job/show-job.js';
 import { jobSpec } from '../../sim/services/job-simulation.js';
 

@@ -16,7 +16,8 @@ import { type ServicesSessionFlags, send, withServicesSession } from '../../shar
 import { applyDocuments, documentOfFlags, printChanges, printWarnings } from '../app/apply-documents.js';
 import { parseDurationFlag } from '../app/container-request.js';
 import { resolveMachineNames } from '../launch/request/machine-names.js';
-import { type BatchFlags, parseBatchFlags, rejectJobList } from './batch-request.js';
+import { rejectJobList } from './after-flags.js';
+import { type BatchFlags, parseBatchFlags } from './batch-request.js';
 import { submitWithEnvironment } from './exported-environment.js';
 import { parseJobName } from './job-name.js';
 import { type JobInput, newJobDocument, withEnvironmentFile, withJobFlags } from './job-request.js';

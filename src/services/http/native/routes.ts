@@ -48,7 +48,6 @@ const INFO: InfoResource = {
     'run-changes',
     'file-access',
     'storage-classes',
-    'condition-groups',
     'start-times',
     'avoid-hosts',
   ],
@@ -57,9 +56,11 @@ const INFO: InfoResource = {
 let description: Reply | undefined;
 
 export const NATIVE_ROUTES: readonly NativeRoute[] = [
-  defineRoute('getInfo', async ({ services }) =>
-    jsonReply((await services.supportsReleases()) ? { ...INFO, features: [...INFO.features, 'releases'] } : INFO),
-  ),
+  defineRoute('getInfo', async ({ services }) => {
+    const [releases, groups] = await Promise.all([services.supportsReleases(), services.supportsConditionGroups()]);
+    const features = [...INFO.features, ...(groups ? ['condition-groups'] : []), ...(releases ? ['releases'] : [])];
+    return jsonReply({ ...INFO, features });
+  }),
   defineRoute('getOpenApi', () => {
     description ??= jsonReply(buildOpenApi(NATIVE_ROUTES));
     return description;

@@ -41,7 +41,7 @@ export const PROJECTS_FEATURE = 'project releases';
 export const STOPPED_INDEXES_FEATURE = 'stopping single indexes';
 export const RUN_CHANGES_FEATURE = 'changes of active runs';
 const RUN_CONDITIONS_FEATURE = 'dependencies between runs';
-const CONDITION_GROUPS_FEATURE = '--after-failure for several runs';
+export const CONDITION_GROUPS_FEATURE = '--after-failure for several runs';
 
 const FIELD_FEATURES = [
   ...fieldFeatures(APP_FIELDS, (name) => ({ isUsedBy: (spec) => isSet(spec[name]) })),

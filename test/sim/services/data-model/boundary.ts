@@ -175,6 +175,7 @@ export class Boundary {
       submitChange: (change) => answerTo(world.ask(change), world.answers),
       submitJobChange: (change) => answerTo(world.submitJobChange(change), world.jobAnswers),
       supportsReleases: async () => true,
+      supportsConditionGroups: async () => true,
       resolveImage: async (call) => ({ outcome: 'FOUND', digest: digestOf(call.name) }),
     };
   }

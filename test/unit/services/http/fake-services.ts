@@ -62,6 +62,7 @@ export class FakeServices implements ActiveScheduler {
   readonly term = createSharedAbortController();
   readonly termEnded = this.term.signal;
   readonly supportsReleases = async () => true;
+  readonly supportsConditionGroups = async () => true;
   isLoaded = true;
   isProberCutOff = false;
   archiveStart: string | undefined;
