@@ -7,6 +7,8 @@ member's connection, sends the command of Open MPI's daemon, and exits with the 
 Open MPI kills a program within two seconds of a SIGTERM, or of the first process that fails. So that the program gets
 the run's grace period instead, mpirun and the daemons block SIGTERM, and see no exit after it until all processes have
 exited. The members agree on that moment over a second connection to member 0.
+
+Machines are upgraded one by one, so any member may run the launcher of 0.4.0, which has only the first connection.
 """
 
 import contextlib
@@ -39,6 +41,8 @@ AGENT_SIGNAL_SECONDS = 1
 RELAYED_SIGNALS = {signal.SIGTERM, signal.SIGUSR1, signal.SIGUSR2}
 IGNORED_BY_PYTHON = {signal.SIGPIPE, signal.SIGXFSZ}
 SIOCGIFADDR, SIOCGIFNETMASK = 0x8915, 0x891B
+# A member with a second connection appends this to its host name. Version 0.4.0 ignores it as a part of the domain.
+HAS_STOP_LINK = ".has-stop-link"
 
 INTERFACE_PARAMETER = r"(?:btl_tcp|oob_tcp|prte)_if_(?:in|ex)clude"
 # mpirun and its child both call setpgid. The call of mpirun fails if the child has already called exec.
@@ -77,7 +81,9 @@ class Links(NamedTuple):
 
 
 class Member(NamedTuple):
-    links: Links
+    daemon: socket.socket
+    #: None if the member runs version 0.4.0.
+    stop: socket.socket | None
     machine: str
 
 
@@ -282,40 +288,50 @@ def connect(leader: tuple[str, int]) -> socket.socket:
 
 
 def join(leader: tuple[str, int]) -> Links:
-    links = Links(connect(leader), connect(leader))
-    for purpose, link in links._asdict().items():
+    def open_link(greeting: str) -> socket.socket:
+        link = connect(leader)
         link.settimeout(None)
-        link.sendall(f"member-{os.environ['MESOCTL_RANK']} {purpose} {socket.gethostname()}\n".encode())
-    return links
+        link.sendall(f"{greeting}\n".encode())
+        return link
+
+    name = f"member-{os.environ['MESOCTL_RANK']}"
+    # Version 0.4.0 closes a connection that sends only a name, and stops listening once it has the other connections.
+    stop = open_link(name)
+    return Links(open_link(f"{name} {socket.gethostname()}{HAS_STOP_LINK}"), stop)
 
 
 def accept_members(server: socket.socket, names: list[str]) -> dict[str, Member]:
     deadline = time.monotonic() + JOIN_SECONDS
-    members: dict[str, Member] = {}
-    links: dict[str, dict[str, socket.socket]] = {name: {} for name in names}
+    daemons: dict[str, tuple[socket.socket, str]] = {}
+    stops: dict[str, socket.socket | None] = {}
     server.settimeout(1)
-    while missing := [name for name in names if name not in members]:
+    while missing := [name for name in names if name not in daemons or name not in stops]:
         if time.monotonic() > deadline:
             sys.exit(f"gang-mpirun: {missing[0]} did not connect in {JOIN_SECONDS} s. See mesoctl job logs --rank N")
         with contextlib.suppress(OSError, ValueError):
             link, _ = server.accept()
             link.settimeout(10)
             # A buffer would swallow the byte that announces a stop.
-            name, purpose, machine = link.makefile("rb", buffering=0).readline(512).decode().split()
-            if name in missing and purpose in Links._fields:
-                link.settimeout(None)
-                links[name][purpose] = link
-                if len(links[name]) == len(Links._fields):
-                    members[name] = Member(Links(**links[name]), machine.partition(".")[0])
+            greeting = link.makefile("rb", buffering=0).readline(512).decode().split()
+            link.settimeout(None)
+            match greeting:
+                case [name] if name in missing:
+                    stops[name] = link
+                case [name, machine] if name in missing:
+                    if not machine.endswith(HAS_STOP_LINK):
+                        # Version 0.4.0 does not define the function that the daemon's command calls.
+                        link.sendall(b'gang_exec() { "$@"; }; ')
+                        stops[name] = None
+                    daemons[name] = link, machine.partition(".")[0]
     server.close()
-    return members
+    return {name: Member(link, stops[name], machine) for name, (link, machine) in daemons.items()}
 
 
 def lend_links(broker: socket.socket, members: dict[str, Member]) -> None:
     while True:
         with broker.accept()[0] as shell:
             if member := members.get(shell.recv(256).decode()):
-                socket.send_fds(shell, [b"."], [member.links.daemon.fileno()])
+                socket.send_fds(shell, [b"."], [member.daemon.fileno()])
 
 
 def remote_shell(broker_path: str, host: str, *command: str) -> int:
@@ -344,7 +360,7 @@ def exec_daemon(command: list[str]) -> NoReturn:
 def run_mpirun(mpirun: str, args: list[str], members: dict[str, Member], scratch: str, env: dict[str, str]) -> int:
     broker = socket.create_server(f"{scratch}/broker", family=socket.AF_UNIX)
     start_thread(lend_links, broker, members)
-    start_thread(coordinate_stop, [member.links.stop for member in members.values()])
+    start_thread(coordinate_stop, [member.stop for member in members.values() if member.stop])
     if len({member.machine for member in members.values()}) < len(members):
         # Open MPI 5 confuses machines that have the same name, and hangs in components that rely on locality.
         env = {"OMPI_MCA_btl": "self,tcp", "OMPI_MCA_coll": "^han,sm"} | env

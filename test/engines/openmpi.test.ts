@@ -6,10 +6,12 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { withDevCluster } from '../clients/dev-cluster.js';
 import { projectRoot } from '../harness/process.mjs';
 import { installPython } from '../harness/python.js';
+import { RELEASE_0_4 } from '../upgrade/released.js';
 import { EngineCluster, MEMBER } from './engine-cluster.js';
 import { install } from './install-openmpi.js';
 
-const SCRIPT = join(projectRoot, 'integrations/openmpi/gang_mpirun.py');
+const SCRIPT_PATH = 'integrations/openmpi/gang_mpirun.py';
+const SCRIPT = join(projectRoot, SCRIPT_PATH);
 const SIZE = ['--nodes', '2', '--mem', '512'];
 const GANG = ['job', 'run', ...SIZE, '--kill-after', '60s'];
 /** The hosts of the cluster share the name of this machine. */
@@ -112,6 +114,8 @@ beforeAll(async () => {
   await cluster.start();
   const shebang = `#!${cluster.cached(await installPython())}`;
   writeFileSync(shared('gang-mpirun'), readFileSync(SCRIPT, 'utf8').replace(/^#!.*/, shebang), { mode: 0o755 });
+  const released = await execa('git', ['show', `${RELEASE_0_4.commit}:${SCRIPT_PATH}`], { cwd: projectRoot });
+  writeFileSync(shared('gang-mpirun-0.4.0'), released.stdout.replace(/^#!.*/, shebang), { mode: 0o755 });
   copyFileSync(join(projectRoot, 'examples/mpi/allreduce.c'), shared('allreduce.c'));
   copyFileSync(join(projectRoot, 'examples/mpi/gang-mpiexec'), shared('gang-mpiexec'));
   writeFileSync(shared('abort.c'), ABORT);
@@ -220,6 +224,31 @@ describe.each([4, 5])('Open MPI %i', (version) => {
         ...volumes.flatMap((one) => ['--volume', one]),
       ];
       return expectCheckpoint(checkpoint(flags), stopJob);
+    });
+  });
+
+  describe.each([0, 1])('with the launcher of 0.4.0 in member %i', (rank) => {
+    const mixed = ['sh', '-c', `[ $MESOCTL_RANK != ${rank} ] || exec "$0-0.4.0" "$@"; exec "$0" "$@"`];
+
+    test('reduces across the hosts', async () => {
+      const { status, stderr, stdout } = await mpirun(1, [shared('allreduce')], mixed);
+      expect(status, stderr).toBe(0);
+      expect(sortedLines(stdout)).toEqual([0, 1].map((one) => `0 | process ${one} of 2 in member ${one}: sum 3`));
+    });
+
+    test('exits with the code of an MPI_Abort', async () => {
+      const { status, stderr } = await mpirun(1, [shared('abort')], mixed);
+      expect(status, stderr).toBe(7);
+    });
+
+    test('ends a stopped run before its grace period is over', async () => {
+      const job = `mixed-${version}-${rank}`;
+      const command = [...mixed, shared('gang-mpirun'), 'sh', '-c', 'echo ready; exec sleep 900'];
+      await cluster.output(MEMBER, 'job', 'run', job, '-d', ...SIZE, '--grace', '1h', ...envFlags(), '--', ...command);
+      const log = async () => (await cluster.run(MEMBER, ['job', 'logs', job, '--rank', '0'])).stdout;
+      await expect.poll(log, { timeout: 60_000, interval: 250 }).toMatch(/ready.*ready/s);
+      await stopJob(job);
+      await expect.poll(() => cluster.activeRuns(), { timeout: 60_000, interval: 250 }).toEqual([]);
     });
   });
 
