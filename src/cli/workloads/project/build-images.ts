@@ -17,7 +17,7 @@ import {
 import { valueAt } from '../../../services/formats/native/draft-builder.js';
 import { scalarTextOf } from '../../../services/formats/native/parse-document.js';
 import type { SourceDocument } from '../../../services/formats/parse-definitions.js';
-import { fetchDefaultRole } from '../../../views/operations/projects/project-secrets.js';
+import { fetchDefaultRoles } from '../../../views/operations/projects/project-secrets.js';
 import { formatClusterImageName } from '../../../wire/cluster-images.js';
 import { type ServicesSession, send } from '../../shared/sessions/services-session.js';
 import { withAbsolutePaths } from '../image/build-arguments.js';
@@ -130,15 +130,14 @@ function locate({ at, source }: Target, why: string, ...below: string[]): string
 }
 
 /**
- * Predicts the role that will run the image: the document's role, else the result of `fetchDefaultRole`, else the
- * currently deployed role. Returns undefined if none is set.
+ * Predicts the role that will run the image: the document's role, else the default role, else the currently deployed
+ * role, else the fallback role. Returns undefined if none is set.
  */
-async function findRole(target: Target, session: ServicesSession): Promise<string | undefined> {
-  const role =
-    target.source.value.role ??
-    (await fetchDefaultRole(target.repository.replace(/\/.*/, ''), session)) ??
-    valueAt(await fetchDeployed(target, session), ['role']);
-  return scalarTextOf(role);
+export async function findRole(target: Target, session: ServicesSession): Promise<string | undefined> {
+  const given = target.source.value.role ?? undefined;
+  if (given !== undefined) return scalarTextOf(given);
+  const { fallbackRole, role } = await fetchDefaultRoles(target.repository.replace(/\/.*/, ''), session);
+  return role ?? scalarTextOf(valueAt(await fetchDeployed(target, session), ['role'])) ?? fallbackRole;
 }
 
 async function findDeployedImage(target: Target, session: ServicesSession): Promise<string> {

@@ -2,6 +2,7 @@
 import { MesoError } from '../../../base/error.js';
 import { isWriteConflict } from '../../../client/conditional-write.js';
 import type { SourceDocument } from '../../../services/formats/parse-definitions.js';
+import type { CallerDefaults } from '../../../services/spec/account-defaults.js';
 import { DEFAULT_RESIDENT_ROLE } from '../../../services/spec/rules/resident-rules.js';
 import type { SetSecret, SetSecretResult } from '../../../wire/gen/mesoctl-secrets.js';
 import { describeSetResult, UNSEALED_WARNING } from '../../fields/details/secret.js';
@@ -32,11 +33,7 @@ export async function planSecrets(
   session: ProjectSession,
 ): Promise<SecretPlan> {
   const { cluster } = session;
-  const role =
-    (source.value.role as string | undefined) ??
-    currentRole ??
-    (await fetchDefaultRole(project, session)) ??
-    DEFAULT_RESIDENT_ROLE;
+  const role = (source.value.role as string | undefined) ?? currentRole ?? (await fetchNewRole(project, session));
   const secrets: Record<string, unknown> = { ...(source.value.secrets as object) };
   const changes: SecretChange[] = [];
   for (const [key, value] of values) {
@@ -55,16 +52,25 @@ export async function planSecrets(
   return { source: { ...source, value: { ...source.value, role, secrets } }, changes };
 }
 
+async function fetchNewRole(project: string, session: ProjectSession): Promise<string> {
+  const { fallbackRole, role } = await fetchDefaultRoles(project, session);
+  return role ?? fallbackRole ?? DEFAULT_RESIDENT_ROLE;
+}
+
 /**
- * Returns the role that the top-level `group` enforces, if any, and otherwise the default role of the caller's account.
+ * Returns the default roles of the caller's account, or the role that the top-level `group` enforces. `fallbackRole`
+ * applies only to a new workload.
  */
-export async function fetchDefaultRole(group: string, session: ProjectSession): Promise<string | undefined> {
+export async function fetchDefaultRoles(
+  group: string,
+  session: ProjectSession,
+): Promise<Pick<CallerDefaults, 'fallbackRole' | 'role'>> {
   const { services } = session;
   const [defaults, groups] = await callScheduler(session, (signal) =>
     Promise.all([services.accountDefaults(signal), services.groups(signal)]),
   );
   const enforcesRole = groups.some(({ enforceRole, id }) => enforceRole && id === `/${group}`);
-  return enforcesRole ? group : (defaults.role ?? defaults.fallbackRole);
+  return enforcesRole ? { role: group } : defaults;
 }
 
 export function pendingSecretsOf({ changes }: SecretPlan) {
