@@ -51,6 +51,7 @@ it.each([
   ['python manage.py', ['python', 'manage.py']],
   ['/bin/sh -c', ['/bin/sh', '-c']],
   ['/opt/my app/run', ['/opt/my app/run']],
+  ['"my app/run"', ['my app/run']],
 ])('project run splits --entrypoint "%s" into %j', (text, words) => {
   expect(splitEntrypoint(text)).toEqual(words);
 });
