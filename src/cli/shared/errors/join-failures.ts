@@ -14,6 +14,10 @@ const OBJECT_ERRORS: ReadonlySet<string> = new Set([
   'TASK_FAILED',
 ]);
 
+export function isObjectError(error: unknown): error is MesoError {
+  return error instanceof MesoError && OBJECT_ERRORS.has(error.code);
+}
+
 /** Merges failures into one error with the code of the first, removing duplicate messages. */
 export function joinFailures(failures: readonly unknown[]): unknown {
   const [first, ...others] = failures;
@@ -38,7 +42,7 @@ export async function attemptEach<Item>(
     try {
       await action(item);
     } catch (error) {
-      if (!(error instanceof MesoError && OBJECT_ERRORS.has(error.code))) throw error;
+      if (!isObjectError(error)) throw error;
       failures.push(error);
     }
   if (failures.length > 0) throw joinFailures(failures);

@@ -5,6 +5,7 @@ import { workloadName } from '../../../base/text/format.js';
 import { sh } from '../../../base/text/shell-word.js';
 import type { Run } from '../../../services/records/jobs.js';
 import { isRunActive, runToRetry } from '../../../views/fields/services/job.js';
+import { isObjectError } from '../../shared/errors/join-failures.js';
 import { send, withServicesSession } from '../../shared/sessions/services-session.js';
 import { findRun } from './job-name.js';
 import type { Jobs } from './labelled-runs.js';
@@ -20,11 +21,18 @@ export function retryJob(target: string, flags: JobRunFlags): Promise<number> {
       session.console.printMessage(
         `mesoctl: retrying ${runs.length} of the ${jobs.length} runs of ${target}: ${runs.map(({ id }) => id).join(', ')}`,
       );
+    const newest = runToRetry(jobs[0]);
     const starts = runs.map(({ id: name }, index) => {
       // The runs are followed in turn, and a later one must not wait for its reader.
       const attachment = attachmentOf({ ...flags, detach: flags.detach || index > 0 });
       const retry = { kind: 'run', name, action: 'retry', ...attachment } as const;
-      return () => send(session, (signal) => session.services.native.act(retry, signal));
+      return () =>
+        send(session, (signal) => session.services.native.act(retry, signal)).catch((error: unknown) => {
+          // Scripts for 0.4.0 expect only the newest run to be retried, so an older one must not fail the command.
+          if (jobs.length === 1 || newest === undefined || name === newest.id || !isObjectError(error)) throw error;
+          session.console.printMessage(`mesoctl: warning: ${error.message}`);
+          return undefined;
+        });
     });
     return followNewRun(session, flags, ...starts);
   });

@@ -233,26 +233,27 @@ export function attachmentOf({ detach, tty }: JobRunFlags) {
 
 /**
  * Starts a run with each of `starts`, and follows the runs in turn unless `--detach` is set. Returns the first exit status
- * that is not 0.
+ * that is not 0. A start that resolves to undefined has started no run.
  */
 export async function followNewRun(
   session: ServicesSession,
   flags: JobRunFlags,
-  ...starts: readonly (() => Promise<Pick<ChangeResponse, 'name'>>)[]
+  ...starts: readonly (() => Promise<Pick<ChangeResponse, 'name'> | undefined>)[]
 ): Promise<number> {
   const interrupts = new InterruptSignalListener(1);
   let watch: ServicesWatch | undefined;
   try {
     watch = flags.detach ? undefined : await watchRuns(session, interrupts.stage(0));
-    const submissions: Promise<RunReport>[] = [];
+    const submissions: Promise<RunReport | undefined>[] = [];
     for (const start of starts) {
-      submissions.push(start().then(({ name }) => fetchRun(name, session)));
+      submissions.push(start().then((started) => started && fetchRun(started.name, session)));
       // A failure is reported below, so that the runs that did start are still printed or followed.
       await Promise.allSettled(submissions.slice(-1));
     }
     const statuses: number[] = [];
     await attemptEach(submissions, async (submission) => {
       const run = await submission;
+      if (run === undefined) return;
       if (watch === undefined) await printNewRun(run, flags, session);
       else statuses.push(await new RunWatch(run, session, watch, interrupts, flags).follow(flags));
     });
