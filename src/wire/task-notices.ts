@@ -13,7 +13,7 @@ const VOLUME_LABEL = 'mesoctl.unbacked-volume';
 export interface TaskNotices {
   /** The grace period that expired before the agent sent SIGKILL. Only a terminal status has it. */
   readonly killedAfterGraceSeconds?: number | undefined;
-  /** The operator who killed the task of a job, or drained its agent. Only a terminal status has it. */
+  /** The operator who killed the task of a job, drained its agent or marked it gone. Only a terminal status has it. */
   readonly stoppedBy?: string | undefined;
   /** Whether the agent runs the image's HEALTHCHECK, and so will report `healthy`. */
   readonly usesImageHealthCheck: boolean;

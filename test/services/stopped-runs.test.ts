@@ -101,3 +101,13 @@ test('names the administrator who killed a task, or drained its agent', async ()
     log: expect.stringContaining('mesoctl: the task was stopped by ops, who drained its agent\n'),
   });
 });
+
+test('names the administrator who marked the agent of a run as gone', async () => {
+  const [agent] = JSON.parse((await run('ops', 'agent list --json')).stdout);
+  await run('ops', `agent reactivate ${agent.id}`);
+  await start('gone');
+  expect(await run('ops', `agent gone ${agent.id} --confirm ${agent.hostname}`)).toMatchObject({ status: 0 });
+  await until('the run ends', async () => (await lastRunOf('gone')).ended_at !== null, WAIT);
+  expect(await lastRunOf('gone')).toMatchObject({ state: 'failed', stopped_by: 'ops' });
+  expect((await run('ann', 'why job gone')).stdout).toContain('stopped by ops: an operator marked the agent gone');
+});

@@ -153,9 +153,9 @@ function leave(context: Context, agent: AgentRecord, cause: RemovalCause): void 
 }
 
 /** Shuts down and removes an agent that the registry has marked gone. It can never re-register. */
-export function removeGoneAgent(context: Context, agent: AgentRecord): void {
+export function removeGoneAgent(context: Context, agent: AgentRecord, stoppedBy: string | undefined): void {
   shutDownAgent(context, agent, 'an operator marked this agent gone');
-  depart(context, agent, { ...AGENT_GONE_LOSS_CAUSE, operations: 'OPERATION_GONE_BY_OPERATOR' });
+  depart(context, agent, { ...AGENT_GONE_LOSS_CAUSE, stoppedBy, operations: 'OPERATION_GONE_BY_OPERATOR' });
   publishChange(context, { type: 'agent-removed', agentId: agent.id, reason: 'GONE', hostname: agent.info.hostname });
 }
 

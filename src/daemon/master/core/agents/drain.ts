@@ -111,7 +111,7 @@ function applyDrained(context: Context, agentId: string, drain: mesos.DrainInfo)
 
 function markGoneIfWanted(context: Context, agentId: string, { mark_gone }: mesos.DrainConfig): void {
   if (mark_gone !== true) return;
-  markGone(context, agentId, (result) => {
+  markGone(context, agentId, undefined, (result) => {
     if (!result.ok) context.outbox.log('error', 'registry refused to mark an agent gone', { agentId });
   });
 }

@@ -17,7 +17,12 @@ import { asBadRequest, type CallError, enqueueRegistryChange } from '../registry
 import type { Context } from '../step/context.js';
 import { agentQueueKey } from '../step/keyed-queue.js';
 
-export function markAgentGone(context: Context, requestId: RequestId, agentId: string): void {
+export function markAgentGone(
+  context: Context,
+  requestId: RequestId,
+  agentId: string,
+  principal: string | undefined,
+): void {
   if (context.state.goneAgents.has(agentId)) {
     context.outbox.respond(requestId, 200);
     return;
@@ -32,7 +37,7 @@ export function markAgentGone(context: Context, requestId: RequestId, agentId: s
     context.outbox.refuseUnavailable(requestId, message);
     return;
   }
-  makeGone(context, agentId, (result) => {
+  makeGone(context, agentId, principal, (result) => {
     if (result.ok) context.outbox.respond(requestId, 200);
     else
       context.outbox.refuse(

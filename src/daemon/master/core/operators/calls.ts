@@ -56,7 +56,9 @@ function handlerOf(context: Context, event: CallEvent): Handler | undefined {
     case 'TEARDOWN':
       return given(call.teardown, ({ framework_id }) => teardown(context, requestId, framework_id.value));
     case 'MARK_AGENT_GONE':
-      return given(call.mark_agent_gone, ({ agent_id }) => markAgentGone(context, requestId, agent_id.value));
+      return given(call.mark_agent_gone, ({ agent_id }) =>
+        markAgentGone(context, requestId, agent_id.value, event.caller.principal),
+      );
     case 'DRAIN_AGENT':
       return given(call.drain_agent, (drain) => drainAgent(context, requestId, drain, event.caller.principal));
     case 'DEACTIVATE_AGENT':

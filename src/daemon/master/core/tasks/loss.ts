@@ -12,6 +12,8 @@ export interface TaskLossCause {
   readonly message: string;
   readonly aware: { readonly state: mesos.TaskState; readonly reason: mesos.TaskStatus_Reason };
   readonly unreachableTime?: mesos.TimeInfo | undefined;
+  /** The operator who marked the agent gone. */
+  readonly stoppedBy?: string | undefined;
 }
 
 export const AGENT_GONE_LOSS_CAUSE: TaskLossCause = {
@@ -28,7 +30,7 @@ export function buildLostTaskStatus(
   context: Context,
   framework: FrameworkRecord,
   task: TaskRecord,
-  { aware, message, unreachableTime }: TaskLossCause,
+  { aware, message, stoppedBy, unreachableTime }: TaskLossCause,
 ): mesos.TaskStatus {
   return buildMasterTaskStatus(context, {
     taskId: task.id,
@@ -37,6 +39,7 @@ export function buildLostTaskStatus(
     state: lostUnlessPartitionAware(framework, aware.state),
     reason: framework.has('PARTITION_AWARE') ? aware.reason : 'REASON_AGENT_REMOVED',
     message,
+    stoppedBy,
     unreachableTime,
   });
 }

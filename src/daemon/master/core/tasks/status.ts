@@ -4,7 +4,7 @@
  */
 import { failureCauseLabel, type LaunchInput } from '../../../../wire/failure-cause.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
-import { parseNoticeLabels } from '../../../../wire/task-notices.js';
+import { buildNoticeLabels, parseNoticeLabels } from '../../../../wire/task-notices.js';
 import { REFUSED_VOLUMES_LABEL } from '../../../../wire/volume-identity.js';
 import type { FrameworkRecord } from '../model/framework.js';
 import type { TaskRecord } from '../model/task.js';
@@ -19,9 +19,12 @@ export interface MasterTaskStatusFields {
   readonly message?: string | undefined;
   readonly unreachableTime?: mesos.TimeInfo | undefined;
   readonly cause?: LaunchInput | undefined;
+  readonly stoppedBy?: string | undefined;
 }
 
 export function buildMasterTaskStatus(context: Context, status: MasterTaskStatusFields): mesos.TaskStatus {
+  const { cause, stoppedBy } = status;
+  const labels = [...(cause ? [failureCauseLabel(cause)] : []), ...buildNoticeLabels({ stoppedBy })];
   return {
     task_id: { value: status.taskId },
     state: status.state,
@@ -32,7 +35,7 @@ export function buildMasterTaskStatus(context: Context, status: MasterTaskStatus
     executor_id: status.executorId,
     timestamp: context.now.unixMs / 1000,
     unreachable_time: status.unreachableTime,
-    ...(status.cause && { labels: { labels: [failureCauseLabel(status.cause)] } }),
+    ...(labels.length > 0 && { labels: { labels } }),
   };
 }
 
