@@ -1,12 +1,15 @@
 /** What project actions and `job stop` send and print, for scripted responses of the scheduler. */
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
+import { MesoError } from '../../../src/base/error.js';
 import { InterruptSignalListener } from '../../../src/cli/shared/input/interrupts.js';
 import { withChangeSession } from '../../../src/cli/shared/sessions/change-session.js';
 import { stopJob } from '../../../src/cli/workloads/job/stop-job.js';
 import { actOnProject, deleteProject } from '../../../src/cli/workloads/project/change-project.js';
+import { killTasks } from '../../../src/cli/workloads/task/kill-tasks.js';
 import { reportOf } from './fixtures.js';
 
 vi.mock('../../../src/cli/shared/sessions/change-session.js', () => ({ withChangeSession: vi.fn() }));
+vi.mock('../../../src/cli/workloads/task/kill-tasks.js', () => ({ killTasks: vi.fn() }));
 
 const JOB = { name: 'report', id: 'shop.report', kind: 'job', change: 'update', state: 'applied' };
 const APP = { ...JOB, id: 'shop/report', kind: 'app' };
@@ -174,5 +177,52 @@ describe('job stop', () => {
     ['sum', { mine: true }, 'needs a login'],
   ])('%s with %j fails for an anonymous client: %s', async (target, flags, message) => {
     await expect(stop(target, flags, array, {})).rejects.toThrow(message);
+  });
+
+  /** Runs `job stop --account ann --all` on two schedules, runs and tasks each. The request for `refused` fails with `code`. */
+  async function stopAll(refused: string, code: MesoError['code']) {
+    const stopped: string[] = [];
+    const request = async (name: string | undefined) => {
+      if (name === refused) throw new MesoError(code, 'the request failed');
+      stopped.push(name ?? '');
+      return 0;
+    };
+    const jobs = ['old', 'new'].map((id, index) => ({
+      spec: { id, schedules: [{ enabled: true }] },
+      account: 'ann',
+      nextDueAt: 1,
+      runs: [{ id: `${id}.run`, jobId: id, state: 'running', account: 'ann', dueAt: -index }],
+    }));
+    const tasks = jobs.map(({ account, spec: { id } }) => ({
+      account,
+      task_id: { value: `${id}.task` },
+      framework_id: { value: id },
+    }));
+    const services = {
+      native: { act: ({ name }: { name: string }) => request(name) },
+      jobs: async () => jobs,
+      job: async (id: string) => jobs.find(({ spec }) => spec.id === id),
+    };
+    vi.mocked(killTasks).mockImplementation(({ framework }) => request(`${framework}.task`));
+    const lines = scriptSession(services, { callExtension: async () => ({ launched_tasks: { tasks } }) });
+    const flags = { account: 'ann', all: true, detach: true, yes: true };
+    await expect(stopJob(undefined, flags as never)).rejects.toMatchObject({ code });
+    return { stopped, output: lines.join('\n') };
+  }
+
+  test.each([
+    ['old', 'job old, scheduled'],
+    ['old.run', 'old.run, running'],
+    ['old.task', 'task old.task, from task launch'],
+  ])('stops all other work if the request for %s is refused, and names what continues', async (refused, item) => {
+    const { output, stopped } = await stopAll(refused, 'NOT_ALLOWED');
+    const all = ['old', 'new', 'old.run', 'new.run', 'old.task', 'new.task'];
+    expect(stopped).toEqual(all.filter((name) => name !== refused));
+    expect(output).toContain(`This work was not stopped:\n  ${item}`);
+    expect(output).not.toContain(`${refused} is `);
+  });
+
+  test('sends no further request after the master has become unreachable', async () => {
+    expect((await stopAll('old.run', 'NO_MASTER')).stopped).toEqual(['old', 'new']);
   });
 });

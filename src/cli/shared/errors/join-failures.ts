@@ -32,18 +32,27 @@ export function joinFailures(failures: readonly unknown[]): unknown {
   });
 }
 
-/** Calls `action` for each item in turn, even if an earlier one was refused. Then throws all failures as one error. */
-export async function attemptEach<Item>(
+/** Calls `action` for each item in turn, even if an earlier one was refused. Returns the error of each refused item. */
+export async function collectFailures<Item>(
   items: Iterable<Item>,
   action: (item: Item) => Promise<unknown>,
-): Promise<void> {
-  const failures: MesoError[] = [];
+): Promise<ReadonlyMap<Item, MesoError>> {
+  const failures = new Map<Item, MesoError>();
   for (const item of items)
     try {
       await action(item);
     } catch (error) {
       if (!isObjectError(error)) throw error;
-      failures.push(error);
+      failures.set(item, error);
     }
-  if (failures.length > 0) throw joinFailures(failures);
+  return failures;
+}
+
+/** Like `collectFailures`, but then throws all failures as one error. */
+export async function attemptEach<Item>(
+  items: Iterable<Item>,
+  action: (item: Item) => Promise<unknown>,
+): Promise<void> {
+  const failures = await collectFailures(items, action);
+  if (failures.size > 0) throw joinFailures([...failures.values()]);
 }

@@ -1,11 +1,13 @@
 /** Finds and stops the work of an account that stopping its runs does not end: schedules, and the tasks of `task launch`. */
 
+import type { MesoError } from '../../../base/error.js';
 import { groupBy } from '../../../base/group-by.js';
 import { workloadName } from '../../../base/text/format.js';
 import type { JobReport } from '../../../services/api/reports.js';
 import { isSuspended } from '../../../views/fields/services/job.js';
 import { replaceControlChars } from '../../../views/text/width.js';
 import type { LaunchedTask } from '../../../wire/gen/mesoctl-claims.js';
+import { collectFailures } from '../../shared/errors/join-failures.js';
 import { type ServicesSession, send } from '../../shared/sessions/services-session.js';
 import { type ClusterSession, withinTimeout } from '../../shared/sessions/session.js';
 import type { OwnerFilter } from './own-account.js';
@@ -63,38 +65,41 @@ export function formatWorkList(heading: string, items: readonly string[]): strin
   return [heading, ...items.slice(0, MAX_LISTED), ...more].join('\n  ');
 }
 
-export async function suspendJobs(ids: readonly string[], session: ServicesSession): Promise<void> {
-  for (const name of ids) {
-    await send(session, (signal) => session.services.native.act({ kind: 'job', name, action: 'pause' }, signal));
-    session.console.printMessage(`${workloadName(name)} is suspended.`);
-  }
+export async function suspendJob(name: string, session: ServicesSession): Promise<void> {
+  await send(session, (signal) => session.services.native.act({ kind: 'job', name, action: 'pause' }, signal));
+  session.console.printMessage(`${workloadName(name)} is suspended.`);
 }
 
-/** Kills tasks as `task kill` does, after the caller has obtained confirmation. Returns the exit status. */
+/**
+ * Kills tasks as `task kill` does, after the caller has obtained confirmation. Returns the exit status, and the error
+ * for each framework's tasks that were not killed.
+ */
 export async function killLaunchedTasks(
   tasks: readonly LaunchedTask[],
   wait: boolean,
   cluster: ClusterSession,
-): Promise<number> {
-  if (tasks.length === 0) return 0;
+): Promise<{ readonly status: number; readonly failures: ReadonlyMap<readonly LaunchedTask[], MesoError> }> {
+  if (tasks.length === 0) return { status: 0, failures: new Map() };
   const { killTasks } = await import('../task/kill-tasks.js');
   // Standard output is reserved for the JSON of the runs.
   const print = async (text: string | Uint8Array) => cluster.console.printMessage(String(text).trimEnd());
   const session = { ...cluster, context: undefined, console: { ...cluster.console, print } };
-  for (const [framework, own] of groupBy(tasks, ({ framework_id }) => framework_id.value)) {
-    const references = own.map(({ task_id }) => ({ text: task_id.value, isWhole: true }));
-    const options = {
-      references,
-      framework,
-      filter: undefined,
-      wait,
-      yes: true,
-      noInput: true,
-      dryRun: false,
-      json: false,
-    };
-    const status = await killTasks(options, session);
-    if (status !== 0) return status;
-  }
-  return 0;
+  let status = 0;
+  const failures = await collectFailures(
+    groupBy(tasks, ({ framework_id }) => framework_id.value).values(),
+    async (own) => {
+      const options = {
+        references: own.map(({ task_id }) => ({ text: task_id.value, isWhole: true })),
+        framework: own[0].framework_id.value,
+        filter: undefined,
+        wait,
+        yes: true,
+        noInput: true,
+        dryRun: false,
+        json: false,
+      };
+      if (status === 0) status = await killTasks(options, session);
+    },
+  );
+  return { status, failures };
 }

@@ -12,6 +12,7 @@ import { jobIdOfName } from '../../../services/spec/app-id.js';
 import { type ArrayIndexes, memberIndexesOf, parseArrayIndexes } from '../../../services/spec/array-indexes.js';
 import { isRunActive, RUN_OUTCOME_PHRASES } from '../../../views/fields/services/job.js';
 import { DESTRUCTIVE, type NameUse } from '../../../views/operations/deleted-names.js';
+import { collectFailures, joinFailures } from '../../shared/errors/join-failures.js';
 import { confirm } from '../../shared/input/confirm.js';
 import { Progress } from '../../shared/output/progress.js';
 import { type ChangeSession, withChangeSession } from '../../shared/sessions/change-session.js';
@@ -26,7 +27,7 @@ import {
   NO_OTHER_WORK,
   type OtherWork,
   selectOtherWork,
-  suspendJobs,
+  suspendJob,
 } from './account-work.js';
 import type { JobDeleteFlags } from './delete-jobs.js';
 import { jobRunToJson } from './job-json.js';
@@ -46,7 +47,7 @@ const MAX_ACTIVE_INDEXES = 1_000;
 
 /**
  * Stops `target`: one run (JOB/RUN) or a job's active runs (JOB). Without a target, the flags must select an account, and
- * all of its runs are stopped. Returns the exit status.
+ * all of its runs are stopped. Returns the exit status. A refusal is thrown only after all other work has been stopped.
  */
 export function stopJob(target: string | undefined, flags: JobStopFlags): Promise<number> {
   const { account, all, index, mine } = flags;
@@ -64,16 +65,20 @@ export function stopJob(target: string | undefined, flags: JobStopFlags): Promis
     const other = target === undefined ? await findOtherWork(found, session) : NO_OTHER_WORK;
     const included = all ? other : NO_OTHER_WORK;
     if (!(await confirmStop(target ?? account ?? 'yours', runs, included, flags, change))) return 1;
-    await suspendJobs(included.scheduled, session);
+    const refusedJobs = await collectFailures(included.scheduled, (id) => suspendJob(id, session));
     // A schedule may have created another run while the prompt waited.
     if (included.scheduled.length > 0) ({ runs } = await findActiveRuns(target, flags, session, DESTRUCTIVE));
-    for (const { id } of runs) {
-      if (interrupts.first !== undefined) return 128 + interrupts.first.signal;
+    let unsent = runs.length;
+    const refusedRuns = await collectFailures(runs, async ({ id }) => {
+      if (interrupts.first !== undefined) return;
+      unsent--;
       await withinTimeout(timeoutMs, 'the response', (signal) =>
         services.native.act({ kind: 'run', name: id, action: 'stop', indexes: index }, signal),
       );
-    }
-    const after = flags.detach || runs.length === 0 ? runs : await waitForRuns(runs, indexes, change);
+    });
+    if (unsent > 0 && interrupts.first !== undefined) return 128 + interrupts.first.signal;
+    const stopped = runs.filter((run) => !refusedRuns.has(run));
+    const after = flags.detach || stopped.length === 0 ? stopped : await waitForRuns(stopped, indexes, change);
     for (const run of after)
       console.printMessage(
         index === undefined
@@ -81,7 +86,7 @@ export function stopJob(target: string | undefined, flags: JobStopFlags): Promis
           : `${flags.detach || interrupts.first ? 'Stopping' : 'Stopped'} the unfinished indexes among ${index} of ${run.id}.`,
       );
     if (interrupts.first !== undefined) return 128 + interrupts.first.signal;
-    const status = await killLaunchedTasks(included.launched, !flags.detach, session.cluster);
+    const kills = await killLaunchedTasks(included.launched, !flags.detach, session.cluster);
     const left = all ? [] : describeOtherWork(other);
     if (left.length > 0) {
       const stop =
@@ -89,8 +94,17 @@ export function stopJob(target: string | undefined, flags: JobStopFlags): Promis
       console.printMessage(formatWorkList('This work continues:', left));
       console.printMessage(`To stop it too: ${stop}`);
     }
+    const failures = [...refusedJobs.values(), ...refusedRuns.values(), ...kills.failures.values()];
+    if (failures.length > 0) {
+      const refused = { scheduled: [...refusedJobs.keys()], launched: [...kills.failures.keys()].flat() };
+      if (target === undefined || runs.length > 1)
+        console.printMessage(
+          formatWorkList('This work was not stopped:', describeWork([...refusedRuns.keys()], refused)),
+        );
+      throw joinFailures(failures);
+    }
     if (flags.json) await console.print(`${JSON.stringify(after.map(jobRunToJson))}\n`);
-    return status;
+    return kills.status;
   });
 }
 
@@ -168,6 +182,10 @@ function withIndexes(runs: readonly Run[], indexes: ArrayIndexes | undefined): r
   });
 }
 
+function describeWork(runs: readonly Run[], other: OtherWork): readonly string[] {
+  return [...runs.map(({ id, state }) => `${id}, ${state}`), ...describeOtherWork(other)];
+}
+
 /** Prompts for confirmation if there is other work or several runs, or if the context requires it. */
 function confirmStop(
   job: string,
@@ -180,12 +198,11 @@ function confirmStop(
   const others = describeOtherWork(other);
   const unconfirmed = cluster.context?.confirm === 'name' ? 0 : 1;
   if (others.length === 0 && runs.length <= unconfirmed) return Promise.resolve(true);
-  const items = [...runs.map(({ id, state }) => `${id}, ${state}`), ...others];
   const what = others.length > 0 ? 'all this work' : formatCountWithNoun(runs.length, 'run');
   return confirm(
     {
       text: `Stop ${flags.index ? `indexes ${flags.index} in ` : ''}${what} of ${job}?`,
-      items,
+      items: describeWork(runs, other),
       hasDryRun: false,
     },
     { yes: flags.yes, noInput: flags['no-input'], confirm: flags.confirm },
