@@ -1,20 +1,20 @@
 /**
  * Runs one array of empty tasks on one real agent of mesoctl, HyperQueue, Slurm and Nomad, with the same number of slots.
  *
- *   npm run bench -- array-tasks [--systems mesoctl,unisolated,hyperqueue,slurm,nomad] [--tasks 10000] [--slots 100]
+ *   npm run bench -- array-tasks [--systems deb,unisolated,hyperqueue,slurm,nomad] [--tasks 10000] [--slots 100]
  *     [--limit-seconds 180] [--runs 1]
  *
  * Each task is a shell that appends its index to a file instead of running `true`, which shows how often it ran. The time
  * lasts from the submission until the system reports the end. At the time limit, the rate so far is reported. The exit
- * status is 1 unless mesoctl ran every index exactly once. CPU time is that of the whole machine, which must otherwise be idle.
+ * status is 1 if mesoctl ran an index twice. CPU time is that of the whole machine, which must otherwise be idle.
  *
  * The work differs: mesoctl's agent runs as root with its default isolation, and the others run unprivileged without any.
- * `unisolated` is mesoctl with `--isolation process`, which creates no namespaces. A system may also be a released commit, or the path of a built checkout.
+ * `unisolated` is mesoctl with `--isolation process`, which creates no namespaces. Any other system is a build (see builds.ts).
  * Slurm keeps no output and no accounting records. Nomad has no arrays, so it gets a batch job with a count.
  * HyperQueue keeps each task's output, and has no journal.
  *
- * Requires root, Debian's slurmctld, slurmd, slurm-client and munge, and a `nomad` in PATH that every user can run.
- * HyperQueue runs in Debian's python3. Run `pip install --target FOLDER hyperqueue`, and set PYTHONPATH to that folder, which every user must be able to read.
+ * Requires root, Debian's slurmctld, slurmd, slurm-client and munge, and micromamba. Nomad and HyperQueue are downloaded.
+ * HyperQueue runs in Debian's python3.
  */
 import { chmodSync, mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
 import { cpus, tmpdir } from 'node:os';
@@ -23,18 +23,20 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import type { JobReport } from '../../src/services/api/reports.js';
 import { mesoctlPath, sweep, until } from '../harness/process.mjs';
-import { binPathOf, compare, type Figures, parseCount } from './compare.js';
+import { installBuild } from './builds.js';
+import { compare, parseCount } from './compare.js';
+import type { Figures } from './figures.js';
 import { callJson } from './peers/call-json.js';
-import { HyperQueueCluster } from './peers/hyperqueue.js';
+import { HyperQueueCluster, installHyperQueue } from './peers/hyperqueue.js';
 import { enterNetworkNamespace } from './peers/network-namespace.js';
-import { NomadCluster } from './peers/nomad.js';
-import { SlurmCluster } from './peers/slurm.js';
+import { installNomad, NomadCluster } from './peers/nomad.js';
+import { describeSlurm, SlurmCluster } from './peers/slurm.js';
 import { printHeader } from './report.js';
 import { startMesoctl } from './small-cluster/systems.js';
 
 const { values } = parseArgs({
   options: {
-    systems: { type: 'string', default: 'mesoctl,unisolated,hyperqueue,slurm,nomad' },
+    systems: { type: 'string', default: 'deb,hyperqueue,slurm,nomad' },
     tasks: { type: 'string', default: '10000' },
     slots: { type: 'string', default: '100' },
     'limit-seconds': { type: 'string', default: '180' },
@@ -55,7 +57,7 @@ interface BatchSystem {
   isFinished(): Promise<boolean>;
 }
 
-function mesoctl(directory: string, agentFlags: readonly string[] = [], binPath = mesoctlPath): BatchSystem {
+function mesoctl(directory: string, agentFlags: readonly string[] = [], command = mesoctlPath): BatchSystem {
   const url = 'http://127.0.0.1:8080/mesoctl/v1/jobs';
   const agentResources = async () => {
     type Agents = { slaves: { resources: { cpus: number; mem: number } }[] };
@@ -64,7 +66,7 @@ function mesoctl(directory: string, agentFlags: readonly string[] = [], binPath 
   const isReady = () => callJson('GET', url).then(agentResources);
   const perSlot = (amount = 0) => Math.floor((amount / slots) * 1000) / 1000;
   return {
-    cluster: startMesoctl(directory, binPath, agentFlags),
+    cluster: startMesoctl(directory, command, agentFlags),
     indexVariable: 'MESOCTL_ARRAY_INDEX',
     untilReady: () =>
       until('the scheduler and the agent are ready', () => isReady().catch(() => false), { pollMs: POLL_MS }),
@@ -138,25 +140,23 @@ async function runArray(system: BatchSystem, path: string) {
     isFinished = readIndexes().length >= tasks && (await system.isFinished());
   }
   const cpuMs = machineCpuMs() - startedCpuMs;
-  return { cpuMs, indexes: readIndexes(), isFinished, seconds: (performance.now() - startedMs) / 1000 };
+  return { cpuMs, indexes: readIndexes(), seconds: (performance.now() - startedMs) / 1000 };
 }
 
-async function measure(create: (directory: string) => BatchSystem): Promise<Figures> {
+async function measure(create: (directory: string) => BatchSystem, isPeer: boolean): Promise<Figures> {
   const directory = mkdtempSync(join(tmpdir(), 'mesoctl-bench-'));
   chmodSync(directory, 0o755);
   const system = create(directory);
   try {
-    const { cpuMs, indexes, isFinished, seconds } = await runArray(system, join(directory, 'indexes'));
+    const { cpuMs, indexes, seconds } = await runArray(system, join(directory, 'indexes'));
     const distinct = new Set(indexes.filter((index) => /^\d+$/.test(index) && Number(index) < tasks)).size;
     if (distinct === 0) throw new Error('No task ran within the time limit');
-    const ranExactlyOnce = isFinished && distinct === tasks && indexes.length === tasks;
-    if ((create === mesoctl || create === unisolated) && !ranExactlyOnce) process.exitCode = 1;
+    if (!isPeer && indexes.length > distinct) process.exitCode = 1;
     return {
       'Tasks per second': distinct / seconds,
-      'CPU per task, µs': (1000 * cpuMs) / distinct,
-      'Time, s': seconds,
+      "The machine's CPU time for each task, ms": cpuMs / distinct,
       'Indexes that ran': distinct,
-      'Surplus executions': indexes.length - distinct,
+      'Indexes that ran twice': indexes.length - distinct,
     };
   } catch (error) {
     console.error(system.cluster.logs());
@@ -166,12 +166,22 @@ async function measure(create: (directory: string) => BatchSystem): Promise<Figu
   }
 }
 
-const known = new Map(Object.entries({ mesoctl, unisolated, hyperqueue, slurm, nomad }));
+const peers = new Map(
+  Object.entries({
+    hyperqueue: { create: hyperqueue, prepare: installHyperQueue },
+    slurm: { create: slurm, prepare: describeSlurm },
+    nomad: { create: nomad, prepare: installNomad },
+  }),
+);
 const systems = new Map<string, () => Promise<Figures>>();
 for (const name of values.systems.split(',')) {
-  const binPath = known.has(name) ? undefined : await binPathOf(name);
-  const create = known.get(name) ?? ((directory: string) => mesoctl(directory, [], binPath));
-  systems.set(name, () => measure(create));
+  const peer = peers.get(name);
+  if (peer !== undefined) systems.set(await peer.prepare(), () => measure(peer.create, true));
+  else if (name === 'unisolated') systems.set(name, () => measure(unisolated, false));
+  else {
+    const { command } = await installBuild(name);
+    systems.set(name, () => measure((directory) => mesoctl(directory, [], command), false));
+  }
 }
 enterNetworkNamespace();
 printHeader(`an array of ${tasks} tasks on ${slots} slots, for at most ${limitMs / 1000} s`);

@@ -4,7 +4,8 @@ import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
 import { setTimeout as pause } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
-import { type Figures, medianOf, timed } from './compare.js';
+import { medianOf, timed } from './compare.js';
+import type { Figures } from './figures.js';
 import { startServer } from './port-process.js';
 
 const FRAME_BYTES = 256;

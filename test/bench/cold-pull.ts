@@ -1,28 +1,39 @@
 /**
  * Compares a cold `image pull` with containerd's `ctr image pull`, from Debian's registry on loopback. The image has
- * 800 MB in 25,000 files of this host's /usr, in one gzip layer and in five. Its layers are kept in DIR.
+ * 800 MB in 25,000 files of this host's /usr, in one gzip layer and in five. Its layers are kept in the test cache.
  * Requires root and Debian's containerd and docker-registry.
- * Run: npm run bench -- cold-pull DIR [ROUNDS]
+ * Run: npm run bench -- cold-pull [--rounds 3] [--files 25000] [--without-peer]
  */
 import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join, resolve } from 'node:path';
+import { join } from 'node:path';
+import { parseArgs } from 'node:util';
 import { gunzipSync } from 'node:zlib';
 import { DockerRegistry } from '../contract/images/docker-registry.js';
 import { startCluster } from '../harness/cluster.mjs';
+import { TEST_CACHE } from '../harness/conda.js';
 import { mesoctlPath, until } from '../harness/process.mjs';
 import { digestOf } from '../unit/images/fake-registry.js';
+import { parseCount } from './compare.js';
+import { recordFigures } from './figures.js';
 import { printHeader, printRuns, quantile } from './report.js';
 
-const FILES = 25_000;
-const BYTES = 800e6;
+const { values } = parseArgs({
+  options: {
+    rounds: { type: 'string', default: '3' },
+    files: { type: 'string', default: '25000' },
+    'without-peer': { type: 'boolean' },
+  },
+});
+const FILES = parseCount('--files', values.files);
+const BYTES = 32_000 * FILES;
 const LARGE_FILE_BYTES = 200_000;
 const LAYER_COUNTS = [1, 5];
 
-const dir = resolve(process.argv[2] ?? 'cold-pull');
-const rounds = Number(process.argv[3] ?? 3);
+const dir = join(TEST_CACHE, `cold-pull-${FILES}`);
+const rounds = parseCount('--rounds', values.rounds);
 
 function run(program: string, words: readonly string[], input = ''): string {
   return execFileSync(program, words, { encoding: 'utf8', input, maxBuffer: 1 << 30, stdio: 'pipe' });
@@ -102,9 +113,13 @@ try {
     const [ours, theirs]: [number[], number[]] = [[], []];
     for (let round = 0; round < rounds; round++) {
       ours.push(await pullWithAgent(image));
-      theirs.push(await pullWithContainerd(image));
+      if (!values['without-peer']) theirs.push(await pullWithContainerd(image));
     }
+    const label = `Time to pull an image with ${count === 1 ? 'one layer' : `${count} layers`}, s`;
+    for (const seconds of ours) recordFigures({ [label]: seconds });
+    for (const seconds of theirs) recordFigures({ [label]: seconds }, 'containerd');
     printRuns(`layers: ${count}, mesoctl`, ours, 's');
+    if (theirs.length === 0) continue;
     printRuns(`layers: ${count}, containerd`, theirs, 's');
     console.log(`ratio of the medians: ${(quantile(ours, 0.5) / quantile(theirs, 0.5)).toFixed(2)}`);
   }

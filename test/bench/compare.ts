@@ -1,18 +1,19 @@
 /** Support for benchmarks that compare this checkout with other builds of mesoctl or with other systems. */
-import { existsSync } from 'node:fs';
-import { resolve } from 'node:path';
-import { mesoctlPath } from '../harness/process.mjs';
-import { checkOutRelease, releaseOf } from '../upgrade/released.js';
-import { quantile } from './report.js';
+import { installBuild } from './builds.js';
+import {
+  type Figures,
+  formatFigure,
+  formatMarkdownTable,
+  formatRepetitions,
+  median,
+  recordFigures,
+} from './figures.js';
 
-/** The results of one run, by a label that includes the unit. */
-export type Figures = Record<string, number>;
-
-/** Returns the bin/run.js of `mesoctl` (this checkout), of a built checkout's directory, or of a released commit. */
+/** Returns the bin/run.js of a build (see builds.ts). */
 export async function binPathOf(build: string): Promise<string> {
-  if (build === 'mesoctl') return mesoctlPath;
-  const path = resolve(build, 'bin/run.js');
-  return existsSync(path) ? path : (await checkOutRelease(releaseOf(build))).binPath;
+  const { binPath } = await installBuild(build);
+  if (binPath === undefined) throw new Error(`This benchmark cannot run the build '${build}', which has no bin/run.js`);
+  return binPath;
 }
 
 /**
@@ -25,7 +26,8 @@ export async function compare(systems: ReadonlyMap<string, () => Promise<Figures
     for (const [name, measure] of systems) {
       const figures = await measure();
       results.get(name)?.push(figures);
-      console.log(`# run ${run}, ${name}: ${Object.values(figures).map(formatFigure).join(', ')}`);
+      recordFigures(figures, name);
+      console.log(`# run ${run}, ${name}: ${Object.values(figures).map(formatFigure).join('; ')}`);
     }
   printTable(results);
 }
@@ -33,20 +35,11 @@ export async function compare(systems: ReadonlyMap<string, () => Promise<Figures
 /** Prints the table of `compare` for the runs of each system. */
 export function printTable(results: ReadonlyMap<string, readonly Figures[]>): void {
   const columns = [...results.values()];
-  console.log(`| Median (min to max) | ${[...results.keys()].join(' | ')} |\n|---${'|---'.repeat(results.size)}|`);
-  for (const label of new Set(columns.flat().flatMap(Object.keys))) {
-    const cells = columns.map((column) => formatCell(column.flatMap((figures) => figures[label] ?? [])));
-    console.log(`| ${label} | ${cells.join(' | ')} |`);
-  }
-}
-
-function formatCell(samples: readonly number[]): string {
-  const [median, min, max] = [0.5, 0, 1].map((q) => formatFigure(quantile(samples, q)));
-  return samples.length === 0 ? '' : `${median} (${min} to ${max})`;
-}
-
-function formatFigure(value: number): string {
-  return value >= 100 ? value.toFixed(0) : value.toPrecision(3);
+  const rows = [...new Set(columns.flat().flatMap(Object.keys))].map((label) => [
+    label,
+    ...columns.map((column) => formatRepetitions(column.flatMap((figures) => figures[label] ?? []))),
+  ]);
+  console.log(formatMarkdownTable(['Median (min to max)', ...results.keys()], rows));
 }
 
 /** Returns the duration of `action` in ms. */
@@ -60,7 +53,7 @@ export async function timed(action: () => unknown): Promise<number> {
 export async function medianOf(count: number, measure: (at: number) => Promise<number>): Promise<number> {
   const samples: number[] = [];
   for (let at = 0; at < count; at++) samples.push(await measure(at));
-  return quantile(samples, 0.5);
+  return median(samples);
 }
 
 export function parseCount(name: string, text: string): number {

@@ -26,7 +26,7 @@ function compareWithEmptyProgram(label: string): Promise<void> {
       [label]: await timed(() => execFileSync(program, args, { env, stdio: 'pipe' })),
     });
   const list = time(mesoctlPath, 'task', 'list', '--limit', '20', '--master', master.address);
-  return compare(new Map(Object.entries({ mesoctl: list, floor: time('node', '/dev/null') })), RUNS);
+  return compare(new Map(Object.entries({ mesoctl: list, 'An empty Node program': time('node', '/dev/null') })), RUNS);
 }
 
 async function countRunning(): Promise<number | undefined> {
@@ -34,7 +34,7 @@ async function countRunning(): Promise<number | undefined> {
 }
 
 try {
-  await compareWithEmptyProgram('Without tasks, ms');
+  await compareWithEmptyProgram('Time without tasks, ms');
   const workload = `--agents ${Math.ceil(tasks / 10)} --tasks ${tasks} --task-resources cpus:0.8;mem:2048`;
   const emulator = new StartedProcess({
     name: 'emulator',
@@ -46,7 +46,7 @@ try {
   try {
     const options = { deadlineMs: FILL_DEADLINE_MS, pollMs: 1000, explain: () => emulator.log() };
     await until('all tasks are running', async () => (await countRunning()) === tasks, options);
-    await compareWithEmptyProgram(`With ${tasks} tasks, ms`);
+    await compareWithEmptyProgram(`Time with ${tasks.toLocaleString('en-US')} tasks, ms`);
   } finally {
     await emulator.end('SIGKILL');
   }

@@ -23,6 +23,7 @@ import { getErrorMessage } from '../../src/base/error.js';
 import type { EmulatedTask } from '../../src/daemon/emulator/emulated-agent.js';
 import { StartedProcess } from '../harness/process.mjs';
 import { binPathOf, parseCount } from './compare.js';
+import { recordFigures } from './figures.js';
 import { BenchCluster, PROCESSES, type Sample } from './many-instances/cluster.js';
 import { printHeader, printRuns, quantile } from './report.js';
 
@@ -113,6 +114,10 @@ async function launch(): Promise<void> {
     console.log(
       `${end.running} of ${wanted} instances in ${seconds.toFixed(1)} s: ${(end.running / seconds).toFixed(0)} a second`,
     );
+    recordFigures({
+      'Time until all instances run, s': seconds,
+      'Instances started per second': end.running / seconds,
+    });
     const at = (share: number) => samples.find(({ running }) => running >= share * end.running) ?? end;
     for (const name of PROCESSES) {
       const cost = (from: typeof start, to: typeof start) =>
@@ -126,6 +131,11 @@ async function launch(): Promise<void> {
           `late ${late.toFixed(0)} / early ${early.toFixed(0)} µs = ${(late / early).toFixed(2)}; ` +
           `${rssMb.toFixed(0)} MB resident, peak ${peakMb.toFixed(0)}`,
       );
+      if (name === 'emulator') continue;
+      recordFigures({
+        [`CPU time of the ${name} for each instance, µs`]: cost(start, end),
+        [`Resident memory of the ${name}, MiB`]: rssMb,
+      });
     }
     printSpread();
   }
@@ -159,6 +169,7 @@ async function audit(before: readonly EmulatedTask[]): Promise<void> {
     `  ${lost} lost, ${Math.max(0, running.size - wanted)} doubled; of ${wanted} instances, ` +
       `the agents run ${running.size}, the master counts ${ofMaster} and the scheduler ${ofScheduler}`,
   );
+  recordFigures({ 'Instances that were lost or ran twice': lost + Math.max(0, running.size - wanted) });
   if (lost > 0 || [running.size, ofMaster, ofScheduler].some((count) => count !== wanted)) process.exitCode = 1;
 }
 
@@ -170,11 +181,13 @@ async function takeOver(what: string, kill: () => Promise<void> | void): Promise
   try {
     await deploySmallApp();
     console.log(`${what}: a new app runs after ${secondsSince(start).toFixed(1)} s`);
+    recordFigures({ [`After ${what}: time until a new app runs, s`]: secondsSince(start) });
     await cluster.waitFor('agents', agents, () => cluster.registeredAgents);
     await waitUntilIdle();
     console.log(
       `  all agents are registered and the scheduler is idle after ${(secondsSince(start) - IDLE_SECONDS).toFixed(0)} s`,
     );
+    recordFigures({ [`After ${what}: time until all tasks are reconciled, s`]: secondsSince(start) - IDLE_SECONDS });
   } finally {
     const end = cluster.sample();
     console.log(`  CPU time per instance: ${formatCpu(start, end, before.length, 'µs')}`);
@@ -204,6 +217,7 @@ async function timeCommands(): Promise<void> {
       times.push(performance.now() - startedMs);
     }
     printRuns(command, times, 'ms');
+    for (const ms of times) recordFigures({ [`Time for \`${command}\`, ms`]: ms });
     const ownMs = (childrenCpuMs() - startCpuMs) / times.length;
     console.log(
       `  CPU time: the command ${ownMs.toFixed(0)} ms; ${formatCpu(start, cluster.sample(), times.length, 'ms')}`,
@@ -216,6 +230,7 @@ async function timeDeployments(what: string, seconds: number): Promise<void> {
   for (const start = cluster.sample(); secondsSince(start) < seconds; await sleep(2000, undefined, { signal }))
     times.push(await deploySmallApp());
   printRuns(what, times, 'ms');
+  for (const ms of times) recordFigures({ [`Time for a ${what}, ms`]: ms });
 }
 
 async function updateSerially(): Promise<void> {
@@ -233,6 +248,7 @@ async function updateSerially(): Promise<void> {
   console.log(
     `serial update of ${SMALL_APP_INSTANCES} instances: the last starts after ${secondsSince(start).toFixed(1)} s`,
   );
+  recordFigures({ [`Time to update ${SMALL_APP_INSTANCES} instances, one at a time, s`]: secondsSince(start) });
   console.log(
     `  CPU time per instance, with the idle cost: ${formatCpu(start, cluster.sample(), SMALL_APP_INSTANCES, 'ms')}`,
   );
@@ -264,6 +280,9 @@ async function loseAgents(): Promise<void> {
     `loss of ${lost.length} agents, declared over ${(last.seconds - first.seconds).toFixed(1)} s: ` +
       `their ${wanted - survivors.length} instances are replaced ${secondsSince(last).toFixed(1)} s after the last`,
   );
+  recordFigures({
+    'Time to replace the instances of lost agents, after the last is marked as lost, s': secondsSince(last),
+  });
   await waitUntilIdle();
   await audit(survivors);
 }
@@ -273,8 +292,8 @@ const phases: Readonly<Record<string, () => Promise<void>>> = {
   launch,
   settle: () => waitUntilIdle().then(() => audit([])),
   ...(values.takeover && {
-    takeover: () => takeOver('SIGKILL of the scheduler', () => cluster.killScheduler()),
-    leader: () => takeOver('SIGKILL and restart of the master', () => cluster.replaceMaster()),
+    takeover: () => takeOver('`kill -9` of the scheduler', () => cluster.killScheduler()),
+    leader: () => takeOver('`kill -9` and a restart of the master', () => cluster.replaceMaster()),
   }),
   ...(values.everyday && {
     deploy: () => timeDeployments('small deployment', 6),

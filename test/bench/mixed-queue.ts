@@ -4,7 +4,7 @@
  *   npm run bench -- mixed-queue [--systems mesoctl,slurm] [--jobs 300] [--seed 1]
  *
  * The jobs only sleep, so both systems run at the same time and meet the same conditions. Each job records its own start
- * and end. The benchmark fails unless every job ran exactly once. It takes about 20 minutes.
+ * and end. The benchmark fails unless every job ran exactly once. It takes about 4 s for each job.
  *
  * Requires root, and Debian's slurmctld, slurmd, slurm-client and munge.
  */
@@ -18,10 +18,11 @@ import { seededRandom } from '../../src/base/random.js';
 import { startCluster } from '../harness/cluster.mjs';
 import { makeNvidiaTree } from '../harness/nvidia-tree.js';
 import { sweep, until } from '../harness/process.mjs';
-import { type Figures, parseCount } from './compare.js';
+import { parseCount } from './compare.js';
+import { type Figures, recordFigures } from './figures.js';
 import { callJson } from './peers/call-json.js';
 import { enterNetworkNamespace } from './peers/network-namespace.js';
-import { SlurmCluster } from './peers/slurm.js';
+import { describeSlurm, SlurmCluster } from './peers/slurm.js';
 import { printHeader, quantile } from './report.js';
 
 const { values } = parseArgs({
@@ -147,19 +148,21 @@ async function replay(queue: Queue, jobs: readonly Job[], path: string): Promise
 const known = new Map(Object.entries({ mesoctl, slurm }));
 const jobs = generateJobs(parseCount('--jobs', values.jobs), parseCount('--seed', values.seed));
 const systems = values.systems.split(',').map((name) => {
-  return { name, create: assertPresent(known.get(name), `--systems accepts mesoctl and slurm, not '${name}'`) };
+  const create = assertPresent(known.get(name), `--systems accepts mesoctl and slurm, not '${name}'`);
+  return { name, create, system: create === slurm ? describeSlurm() : name };
 });
 enterNetworkNamespace();
 printHeader(`${jobs.length} mixed jobs on ${NODES.length} nodes, seed ${values.seed}`);
 const directory = mkdtempSync(join(tmpdir(), 'mesoctl-bench-'));
 chmodSync(directory, 0o755);
-const queues = systems.map(({ create, name }) => ({ name, ...create(directory) }));
+const queues = systems.map(({ create, name, system }) => ({ name, system, ...create(directory) }));
 try {
   for (const queue of queues) await queue.start();
   await Promise.all(
     queues.map(async (queue) => {
-      for (const [label, value] of Object.entries(await replay(queue, jobs, join(directory, `${queue.name}.times`))))
-        console.log(`${queue.name}: ${label}: ${value.toFixed(1)}`);
+      const figures = await replay(queue, jobs, join(directory, `${queue.name}.times`));
+      recordFigures(figures, queue.system);
+      for (const [label, value] of Object.entries(figures)) console.log(`${queue.name}: ${label}: ${value.toFixed(1)}`);
     }),
   );
 } finally {

@@ -15,9 +15,10 @@ import { type Json, scalars, TestScheduler } from '../harness/api.mjs';
 import { type Daemon, startMaster } from '../harness/cluster.mjs';
 import { sweep } from '../harness/process.mjs';
 import { measureBareRoundTrips, withBareRelay } from './bare-relay-clients.js';
-import { binPathOf, compare, type Figures, parseCount } from './compare.js';
+import { binPathOf, compare, parseCount } from './compare.js';
 import { measureDriver } from './drivers/round-trips.js';
 import { Emulator, scalar } from './emulator.js';
+import type { Figures } from './figures.js';
 import { startServer } from './port-process.js';
 import { printHeader, quantile } from './report.js';
 

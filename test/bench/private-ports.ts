@@ -25,6 +25,7 @@ import { taskInfo } from '../unit/master/support/fake-scheduler.js';
 import { Harness } from '../unit/master/support/harness.js';
 import { addBridgeAgent, scopeTask } from '../unit/master/support/scope-tasks.js';
 import { CLIENT, SERVER } from './connection-programs.js';
+import { recordFigures } from './figures.js';
 import { printHeader, printSamples, quantile } from './report.js';
 
 const [PROJECTS = 1_000, AGENTS = 100, CONNECTIONS = 5_000] = process.argv.slice(2).map(Number);
@@ -100,9 +101,9 @@ async function measureRules(round: number): Promise<void> {
         if (update) void apply(agent, real[i], update);
     await delay(1);
   }
-  console.log(
-    `private port ${round + 1} of each project: ${(performance.now() - started).toFixed(0)} ms (goal: at most 2000)`,
-  );
+  const elapsedMs = performance.now() - started;
+  console.log(`private port ${round + 1} of each project: ${elapsedMs.toFixed(0)} ms`);
+  recordFigures({ 'Time until every port admits its client, ms': elapsedMs });
 }
 
 function startNode(id: string, ...args: string[]): Readable {
@@ -126,9 +127,11 @@ async function measureConnections(): Promise<void> {
     const [open, closed] = JSON.parse(await text(startNode(id, CLIENT, JSON.stringify(job))));
     printSamples(`${id} public port`, open, 'µs');
     printSamples(`${id} private port`, closed, 'µs');
-    console.log(
-      `overhead at p50: ${((quantile(closed, 0.5) / quantile(open, 0.5) - 1) * 100).toFixed(1)}% (goal: at most 10%)`,
-    );
+    const where = agent === 0 ? 'the same agent' : 'another agent';
+    recordFigures({
+      [`Median time to connect to a private port on ${where}, µs`]: quantile(closed, 0.5),
+      [`Median time to connect to a public port on ${where}, µs`]: quantile(open, 0.5),
+    });
   }
 }
 

@@ -1,25 +1,26 @@
 /**
  * Measures the leader's CPU time with emulated agents that run apps and report their usage, first healthy and then after
- * the loss of a tenth of them, which must be one problem. The figures include pings. To get the cost of problems, history
- * and usage alone, subtract a run with CHECKOUT, a built checkout from before those features.
- * Run: npm run bench -- problems [AGENTS] [TASKS] [SECONDS] [CHECKOUT]
+ * the loss of a tenth of them, which must be one problem. The figures include pings. The healthy phase lasts 45 s, and the loss
+ * SECONDS, of which the master needs about 90 to declare it.
+ * Run: npm run bench -- problems [AGENTS] [TASKS] [SECONDS]
  */
 import { strict as assert } from 'node:assert';
-import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { OperatorClient } from '../../src/client/operator-client.js';
 import { until } from '../harness/process.mjs';
 import { Emulator, scalar } from './emulator.js';
+import { recordFigures } from './figures.js';
 import { printHeader } from './report.js';
 import { LONG_DEADLINE, ServicesBenchCluster } from './services-cluster.js';
 
-const [agents = 50_000, tasks = 100_000, seconds = 100] = process.argv.slice(2, 5).map(Number);
-const checkout = process.argv[5];
+const [agents = 50_000, tasks = 100_000, lossSeconds = 100] = process.argv.slice(2, 5).map(Number);
+/** Three rounds of pings. */
+const HEALTHY_SECONDS = 45;
 const INSTANCES = 100;
 const lost = Math.round(agents / 10);
 
 printHeader(`problems and usage: ${agents} agents, ${tasks} tasks`);
-const cluster = await ServicesBenchCluster.start(agents - lost, undefined, checkout && join(checkout, 'bin/run.js'));
+const cluster = await ServicesBenchCluster.start(agents - lost);
 const master = cluster.master.address;
 const client = new OperatorClient({ masters: master });
 const resources = [scalar('cpus', 64), scalar('mem', 262_144)];
@@ -32,14 +33,18 @@ const rack = new Emulator({
   hostname: 'rack',
 });
 
-async function measure(phase: string, expectedProblems: number): Promise<void> {
+async function measure(phase: string, seconds: number, expectedProblems: number): Promise<void> {
   const before = cluster.usage();
   await pause(seconds * 1000);
   const after = cluster.usage();
-  const share = (of: 'master' | 'services') =>
-    ((100 * (after[of].cpuSeconds - before[of].cpuSeconds)) / seconds).toFixed(1);
-  console.log(`${phase}: leader ${share('master')} %, scheduler ${share('services')} % of one core`);
-  if (checkout !== undefined) return;
+  const share = (of: 'master' | 'services') => (100 * (after[of].cpuSeconds - before[of].cpuSeconds)) / seconds;
+  console.log(
+    `${phase}: leader ${share('master').toFixed(1)} %, scheduler ${share('services').toFixed(1)} % of one core`,
+  );
+  recordFigures({
+    [`CPU usage of the master ${phase}, % of a core`]: share('master'),
+    [`CPU usage of the scheduler ${phase}, % of a core`]: share('services'),
+  });
   const { problems } = await client.callExtension({ type: 'LIST_PROBLEMS' });
   for (const { impact, title } of problems?.problems?.slice(0, 5) ?? []) console.log(`  ${title}: ${impact}`);
   assert.equal(problems?.total, expectedProblems);
@@ -63,10 +68,9 @@ try {
   }
   await cluster.deployed(tasks / 2);
   await pause(15_000);
-  await measure('healthy', 0);
+  await measure('in a healthy cluster', HEALTHY_SECONDS, 0);
   rack.close();
-  await measure(`losing ${lost} agents`, 1);
-  await measure(`without ${lost} agents`, 1);
+  await measure('while a tenth of the agents are lost', lossSeconds, 1);
 } finally {
   rack.close();
   client.close();

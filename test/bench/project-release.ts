@@ -3,23 +3,27 @@
  * image cached, and take turns to go first. The file sets `stable_for` to 0, because Compose has no stability period.
  * It needs root, docker.io, busybox-static and micromamba, and changes only its own network namespaces.
  *
- *   npm run bench -- project-release [rounds, 5]
+ *   npm run bench -- project-release [rounds, 5] [--without-peer]
  */
 import { once } from 'node:events';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { parseArgs } from 'node:util';
 import { savedFiles } from '../contract/images/saved-image.js';
 import { mesoctl } from '../e2e/cli-process.js';
 import { type ServicesCluster, startServicesCluster, waitForScheduler } from '../e2e/services-fixture.js';
+import { installFromConda } from '../harness/conda.js';
 import { installDockerCompose } from '../harness/docker-compose.js';
 import { DockerEngine } from '../harness/docker-engine.js';
 import { FakeHost } from '../harness/fake-host.js';
 import { busyboxLayer } from '../images/layers.js';
 import { tar } from '../unit/fetcher/archives.js';
 import { FakeRegistry } from '../unit/images/fake-registry.js';
+import { recordFigures } from './figures.js';
 import { printHeader, printRuns } from './report.js';
 
-const ROUNDS = Number(process.argv[2] ?? 5);
+const { values, positionals } = parseArgs({ allowPositionals: true, options: { 'without-peer': { type: 'boolean' } } });
+const ROUNDS = Number(positionals[0] ?? 5);
 const SERVICES = 20;
 const STAGE_SIZE = 5;
 
@@ -59,7 +63,7 @@ async function compare(cluster: ServicesCluster, engine: DockerEngine, image: st
     const { status, stderr } = await mesoctl(['project', ...args], { MESOCTL_MASTER: cluster.master.address });
     if (status !== 0) throw new Error(`mesoctl project ${args.join(' ')} exited with ${status}:\n${stderr}`);
   };
-  const systems: readonly System[] = [
+  const both: readonly System[] = [
     {
       name: 'mesoctl',
       up: (project) => run('deploy', '-f', join(pathOf(project), 'compose.yaml')),
@@ -71,6 +75,7 @@ async function compare(cluster: ServicesCluster, engine: DockerEngine, image: st
       down: (project) => compose(pathOf(project), 'down', '--volumes'),
     },
   ];
+  const systems = values['without-peer'] ? both.slice(0, 1) : both;
   const measure = async (system: System, project: string) => {
     const startedMs = performance.now();
     await system.up(project);
@@ -86,7 +91,10 @@ async function compare(cluster: ServicesCluster, engine: DockerEngine, image: st
     for (let round = 0; round < ROUNDS; round++)
       for (const { runs, system } of round % 2 === 0 ? results : results.toReversed())
         runs.push(await measure(system, project));
-    for (const { runs, system } of results) printRuns(`${project}, ${system.name}`, runs, 's');
+    for (const { runs, system } of results) {
+      printRuns(`${project}, ${system.name}`, runs, 's');
+      for (const seconds of runs) recordFigures({ [`Time to deploy ${project} services, s`]: seconds }, system.name);
+    }
   }
 }
 
@@ -113,7 +121,8 @@ const host = await FakeHost.open();
 try {
   if (process.env.MESOCTL_TEST_PRIVATE_NETWORK === '1') await main(host);
   else {
-    // The agent creates a bridge, so the script runs itself in a private network.
+    // The agent creates a bridge, so the script runs itself in a private network, where it can download nothing.
+    await installFromConda('docker-compose', 5);
     const env = { ...process.env, MESOCTL_TEST_PRIVATE_NETWORK: '1' };
     const child = host.start(process.execPath, [...process.execArgv, ...process.argv.slice(1)], {
       env,

@@ -48,7 +48,7 @@ def measure(submit, submit_all):
         cpu, started = cpu_seconds(), time.perf_counter()
         results = run(numbers)
         figures[f"Calls per second, {label}"] = len(numbers) / (time.perf_counter() - started)
-        figures[f"CPU per call, {label}, µs"] = (cpu_seconds() - cpu) / len(numbers) * 1e6
+        figures[f"CPU time for each call, {label}, µs"] = (cpu_seconds() - cpu) / len(numbers) * 1e6
         assert results == [number + 1 for number in numbers]
     print(json.dumps(figures))
 

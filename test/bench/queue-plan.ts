@@ -13,6 +13,7 @@ import { parseArgs } from 'node:util';
 import type { QueuedRun } from '../../src/services/records/queues.js';
 import { until } from '../harness/process.mjs';
 import { parseCount } from './compare.js';
+import { recordFigures } from './figures.js';
 import { callJson } from './peers/call-json.js';
 import { printHeader, printSamples } from './report.js';
 import { LONG_DEADLINE, ServicesBenchCluster } from './services-cluster.js';
@@ -68,8 +69,14 @@ try {
   await pause(seconds * 1000);
   const after = site.usage();
   console.log(`launches in ${seconds} s: ${site.tasks.launched - launched}`);
-  for (const name of ['services', 'master'] as const)
-    console.log(`${name}: ${((after[name].cpuSeconds - before[name].cpuSeconds) / seconds).toFixed(3)} cores`);
+  for (const [name, kind] of [
+    ['scheduler', 'services'],
+    ['master', 'master'],
+  ] as const) {
+    const cores = (after[kind].cpuSeconds - before[kind].cpuSeconds) / seconds;
+    console.log(`${name}: ${cores.toFixed(3)} cores`);
+    recordFigures({ [`CPU usage of the ${name}, % of a core`]: 100 * cores });
+  }
 
   const delays: number[] = [];
   for (let i = 0; i < PROBES; i++) {
@@ -81,6 +88,7 @@ try {
     await pause(1000);
   }
   printSamples('from submission to running', delays, 'ms');
+  for (const ms of delays) recordFigures({ 'Time until a new run that fits is running, ms': ms });
 } finally {
   await site.stop();
 }

@@ -20,6 +20,12 @@ export function printHeader(name: string): void {
   );
 }
 
+/** Returns a phrase that identifies the hardware and the kernel. */
+export function describeMachine(): string {
+  const memory = `${(totalmem() / 2 ** 30).toFixed(0)} GiB of memory`;
+  return `${cpus().length} cores (${cpus()[0]?.model.trim()}) with ${memory} and Linux ${/^\d+\.\d+/.exec(release())?.[0]}`;
+}
+
 function fsyncMedianMs(): number {
   const dir = mkdtempSync(join(tmpdir(), 'mesoctl-bench-'));
   const file = openSync(join(dir, 'probe'), 'w');

@@ -15,6 +15,7 @@ import { freePorts } from '../harness/cluster.mjs';
 import { installFromConda } from '../harness/conda.js';
 import { mesoctlPath, StartedProcess, sweep, until } from '../harness/process.mjs';
 import { checkOutRelease, RELEASE_0_3 } from '../upgrade/released.js';
+import { recordFigures } from './figures.js';
 import { printHeader, printRuns } from './report.js';
 import { ServicesBenchCluster } from './services-cluster.js';
 
@@ -59,6 +60,10 @@ async function measureIngress(): Promise<void> {
     const runs: { before: number; now: number }[] = [];
     while (runs.length < rounds)
       runs.push({ before: await requestsPerSecond(released), now: await requestsPerSecond(current) });
+    for (const { before, now } of runs) {
+      recordFigures({ 'Requests per second': now });
+      recordFigures({ 'Requests per second': before }, 'The ingress of 0.3.0, without counts');
+    }
     printRuns(
       RELEASE_0_3.commit,
       runs.map(({ before }) => before),
@@ -70,7 +75,7 @@ async function measureIngress(): Promise<void> {
       'requests/s',
     );
     printRuns(
-      'ratio (goal: 90)',
+      'ratio',
       runs.map(({ before, now }) => (100 * now) / before),
       '%',
     );
@@ -108,9 +113,8 @@ async function measureScheduler(cluster: ServicesBenchCluster): Promise<void> {
   await report(10);
   const { cpuSeconds, rssMb } = cluster.usage().services;
   const percent = (100_000 * (cpuSeconds - before.cpuSeconds)) / (performance.now() - startedMs);
-  console.log(
-    `scheduler with ${routeCount} busy routes (goal: 5): ${percent.toFixed(1)}% of a core, ${Math.round(rssMb)} MiB`,
-  );
+  console.log(`scheduler with ${routeCount} busy routes: ${percent.toFixed(1)}% of a core, ${Math.round(rssMb)} MiB`);
+  recordFigures({ [`CPU usage of the scheduler with ${routeCount} busy routes, % of a core`]: percent });
 }
 
 printHeader('request counts');

@@ -36,9 +36,9 @@ export class ServicesBenchCluster {
     });
   }
 
-  static async start(agents: number, hostname?: string, binPath?: string): Promise<ServicesBenchCluster> {
+  static async start(agents: number, hostname?: string): Promise<ServicesBenchCluster> {
     const [port] = await freePorts(1);
-    const master = await startMaster({ binPath, args: ['--services', '--services-port', String(port)] });
+    const master = await startMaster({ args: ['--services', '--services-port', String(port)] });
     const site = new ServicesBenchCluster(master, await waitForServicesApi(master), agents, hostname);
     site.#emulator.start();
     await until('all agents are registered', () => site.#emulator.registered === agents, LONG_DEADLINE);

@@ -1,11 +1,11 @@
 /**
- * Compares one server and one agent of mesoctl with those of Nomad and of other builds. README.md describes the method.
+ * Compares one server and one agent of mesoctl with those of Nomad and of other builds. The manual's performance page
+ * describes the method.
  *
- *   node --import tsx test/bench/small-cluster.ts [--systems mesoctl,30911955,nomad,floor] [--runs 5] [--tasks 200]
- *     [--samples 11] [--idle-seconds 10]
+ *   npm run bench -- small-cluster [--systems deb,nomad] [--runs 5] [--tasks 200] [--samples 11] [--idle-seconds 10]
+ *     [--lists-only]
  *
- * A system is `mesoctl` (this checkout), a released commit, the directory of a built checkout, `nomad`, or `floor` (empty
- * Node programs). Requires root, and for Nomad a `nomad` in PATH that every user can run.
+ * A system is a build (see builds.ts), `nomad`, or `floor` (empty Node programs). Requires root, and micromamba for Nomad.
  */
 import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -16,22 +16,33 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
 import { sweep, until } from '../harness/process.mjs';
-import { binPathOf, compare, type Figures, medianOf, parseCount, timed } from './compare.js';
+import { installBuild } from './builds.js';
+import { compare, medianOf, parseCount, timed } from './compare.js';
+import { type Figures, median } from './figures.js';
 import { callJson } from './peers/call-json.js';
 import { enterNetworkNamespace, networkNamespaceOf } from './peers/network-namespace.js';
-import { versionOf } from './peers/nomad.js';
+import { installNomad } from './peers/nomad.js';
 import { startServer } from './port-process.js';
 import { printHeader } from './report.js';
+import {
+  fillCluster,
+  LIST_NAMES,
+  type ListCommands,
+  MESOCTL_LISTS,
+  NOMAD_LISTS,
+  untilListed,
+} from './small-cluster/lists.js';
 import { environmentOf, type SmallCluster, startMesoctl, startNomad } from './small-cluster/systems.js';
-import { timeTasks } from './small-cluster/task-markers.js';
+import { keepRunning, timeTasks } from './small-cluster/task-markers.js';
 
 const { values } = parseArgs({
   options: {
-    systems: { type: 'string', default: 'mesoctl,30911955,nomad,floor' },
+    systems: { type: 'string', default: 'deb,nomad' },
     runs: { type: 'string', default: '5' },
     tasks: { type: 'string', default: '200' },
     samples: { type: 'string', default: '11' },
     'idle-seconds': { type: 'string', default: '10' },
+    'lists-only': { type: 'boolean' },
   },
 });
 const runs = parseCount('--runs', values.runs);
@@ -39,18 +50,18 @@ const tasks = parseCount('--tasks', values.tasks);
 const samples = parseCount('--samples', values.samples);
 const idleMs = parseCount('--idle-seconds', values['idle-seconds']) * 1000;
 
-const START = 'Start to first task, ms';
-const IDLE_MEMORY = 'Idle memory (PSS), MiB';
-const LIST = 'List command, ms';
-const SUBMIT = 'Submit to process, ms';
-const INSTANCES = `${tasks} instances running, ms`;
-const JOBS = `${tasks} jobs, ms`;
+const START = 'Time from the start to the first task, ms';
+const IDLE_MEMORY = 'Memory when idle, MiB';
+const LIST = 'Time for a list command, ms';
+const SUBMIT = 'Time from a submission to its process, ms';
+const INSTANCES = `Time until ${tasks} instances run, ms`;
+const JOBS = `Time for ${tasks} jobs, ms`;
 /** The pause between single submissions, in which the system stops the previous task and becomes idle. */
 const SUBMIT_PAUSE_MS = 700;
 /** The worker threads of mesoctl's master, agent and services process. */
 const FLOOR_THREADS = [2, 1, 0];
 
-const keepRunning = (command: string) => `${command}; exec sleep 600`;
+type Measurement = (directory: string) => Promise<Figures>;
 
 /** Returns the PSS in MiB of each process in the benchmark's network namespace, by pid. */
 function readMemory(): Map<number, number> {
@@ -74,24 +85,34 @@ function trackMemory(): () => Promise<number> {
   };
 }
 
-function timeCommand(directory: string, [program, ...args]: SmallCluster['listCommand']): Promise<number> {
+function timeCommand(directory: string, program: string, args: readonly string[]): Promise<number> {
   return medianOf(samples, () =>
     timed(() => execFileSync(program, args, { env: environmentOf(directory), stdio: 'pipe' })),
   );
 }
 
-async function measureCluster(directory: string, start: () => SmallCluster): Promise<Figures> {
+async function withCluster(cluster: SmallCluster, measure: () => Promise<Figures>): Promise<Figures> {
+  try {
+    return await measure();
+  } catch (error) {
+    console.error(cluster.logs());
+    throw error;
+  } finally {
+    await cluster.stop();
+  }
+}
+
+function measureOperations(directory: string, start: (directory: string) => SmallCluster): Promise<Figures> {
   const idleMemory = trackMemory();
   const startedMs = performance.now();
-  const cluster = start();
+  const cluster = start(directory);
   const spawnMs = performance.now() - startedMs;
   const timeService = (id: string, count: number) =>
     timeTasks(directory, id, count, (command) => cluster.createService(id, keepRunning(command), count));
-  try {
+  return withCluster(cluster, async () => {
     const figures: Figures = { [START]: spawnMs + (await timeFirstTask(directory, cluster)) };
     await cluster.removeService('first');
     figures[IDLE_MEMORY] = await idleMemory();
-    figures[LIST] = await timeCommand(directory, cluster.listCommand);
     figures[SUBMIT] = await medianOf(samples, async (at) => {
       const elapsedMs = await timeService(`one${at}`, 1);
       await cluster.removeService(`one${at}`);
@@ -99,19 +120,28 @@ async function measureCluster(directory: string, start: () => SmallCluster): Pro
       return elapsedMs;
     });
     figures[INSTANCES] = await timeService('many', tasks);
-    figures['Memory with those instances (PSS), MiB'] = await idleMemory();
+    figures[`Memory with those ${tasks} instances, MiB`] = await idleMemory();
     await cluster.removeService('many');
     await pause(1.5 * idleMs);
     figures[JOBS] = await timeTasks(directory, 'jobs', tasks, async (command) => {
       for (let at = 0; at < tasks; at++) await cluster.runJob(`job${at}`, command);
     });
     return figures;
-  } catch (error) {
-    console.error(cluster.logs());
-    throw error;
-  } finally {
-    await cluster.stop();
-  }
+  });
+}
+
+function measureLists(directory: string, cluster: SmallCluster, lists: ListCommands): Promise<Figures> {
+  return withCluster(cluster, async () => {
+    await timeFirstTask(directory, cluster);
+    await fillCluster(directory, cluster, lists === MESOCTL_LISTS);
+    for (const name of LIST_NAMES) await untilListed(directory, cluster, lists[name]);
+    const figures: Figures = {};
+    for (const name of LIST_NAMES) {
+      const label = `\`${MESOCTL_LISTS[name].args}\`, or Nomad's \`${NOMAD_LISTS[name].args}\`, ms`;
+      figures[label] = await timeCommand(directory, cluster.command, lists[name].args.split(' '));
+    }
+    return { [LIST]: median(Object.values(figures)), ...figures };
+  });
 }
 
 /** Retries the submission until the server, which is still starting, accepts it. */
@@ -142,7 +172,7 @@ async function measureFloor(directory: string): Promise<Figures> {
   return {
     [START]: await timed(() => Promise.all(FLOOR_THREADS.map(startEmpty))),
     [IDLE_MEMORY]: await idleMemory(),
-    [LIST]: await timeCommand(directory, ['node', empty]),
+    [LIST]: await timeCommand(directory, 'node', [empty]),
     [SUBMIT]: await medianOf(samples, (at) => timeShells(`one${at}`, 1)),
     [INSTANCES]: await timeShells('many', tasks),
     [JOBS]: await timeBareJobs(directory),
@@ -163,26 +193,31 @@ async function timeBareJobs(directory: string): Promise<number> {
   }
 }
 
-async function measurementOf(system: string): Promise<(directory: string) => Promise<Figures>> {
-  if (system === 'floor') return measureFloor;
-  if (system === 'nomad') return (directory) => measureCluster(directory, () => startNomad(directory));
-  const binPath = await binPathOf(system);
-  return (directory) => measureCluster(directory, () => startMesoctl(directory, binPath));
+async function inNewDirectory(measure: Measurement): Promise<Figures> {
+  const directory = mkdtempSync(join(tmpdir(), 'mesoctl-bench-'));
+  chmodSync(directory, 0o755);
+  return measure(directory).finally(() => sweep(directory));
 }
 
-// Releases are built before the namespace is entered, because a build may need the network.
+/** The lists have their own cluster. They come first, so that a new installation has its code cache for the other figures. */
+async function measureSystem(start: (directory: string) => SmallCluster, lists: ListCommands): Promise<Figures> {
+  const listFigures = await inNewDirectory((directory) => measureLists(directory, start(directory), lists));
+  if (values['lists-only']) return listFigures;
+  return { ...(await inNewDirectory((directory) => measureOperations(directory, start))), ...listFigures };
+}
+
+// Programs are installed before the namespace is entered, because that may need the network.
 const systems = new Map<string, () => Promise<Figures>>();
 for (const name of values.systems.split(',')) {
-  const measure = await measurementOf(name);
-  systems.set(name, () => {
-    const directory = mkdtempSync(join(tmpdir(), 'mesoctl-bench-'));
-    chmodSync(directory, 0o755);
-    return measure(directory).finally(() => sweep(directory));
-  });
+  if (name === 'floor') systems.set(name, () => inNewDirectory(measureFloor));
+  else if (name === 'nomad') systems.set(await installNomad(), () => measureSystem(startNomad, NOMAD_LISTS));
+  else {
+    const { command } = await installBuild(name);
+    systems.set(name, () => measureSystem((directory) => startMesoctl(directory, command), MESOCTL_LISTS));
+  }
 }
 enterNetworkNamespace();
 printHeader('one server and one agent');
-if (systems.has('nomad')) console.log(`# ${versionOf('nomad')}`);
 // The first call loads Node's HTTP client, which must not count against the first system.
 await fetch('data:,');
 await compare(systems, runs);

@@ -14,6 +14,7 @@ import { CLIENTS } from '../failover/network.js';
 import { builderEnvironment, writeFiles } from '../harness/builders.js';
 import { mesoctlPath } from '../harness/process.mjs';
 import { AGENTS, SourceCluster } from '../images/source-cluster.js';
+import { recordFigures } from './figures.js';
 import { printHeader, printRuns } from './report.js';
 
 const ROUNDS = Number(process.argv[2] ?? 3);
@@ -26,6 +27,8 @@ const CONTAINER_FLAGS = [
   '--stop-signal=KILL',
   '--ulimit=nofile=1024,nproc=4096',
 ];
+const DEPLOY_TOTAL = 'mesoctl: from the command to the new page on all agents';
+const PODMAN_TOTAL = 'registry: from the push to the new page on all hosts';
 /** A builder that records the start and end of each build. */
 const TIMED_PODMAN = `#!/bin/bash
 [ "$1" = build ] || exec podman "$@"
@@ -56,7 +59,7 @@ async function compare(cluster: SourceCluster, registry: string): Promise<void> 
       .split(' ')
       .map((seconds) => Number(seconds) * 1000);
     return {
-      'mesoctl: from the command to the new page on all agents': servedMs - startMs - (builtMs - buildMs),
+      [DEPLOY_TOTAL]: servedMs - startMs - (builtMs - buildMs),
       '  before the build': buildMs - startMs,
       '  export and push': pushedMs - builtMs,
       '  release: plan, pull, stop and start': servedMs - pushedMs,
@@ -75,7 +78,7 @@ async function compare(cluster: SourceCluster, registry: string): Promise<void> 
       onReceivers('run', '--detach', '--replace', ...CONTAINER_FLAGS, image),
     ]);
     return {
-      'registry: from the push to the new page on all hosts': servedMs - startMs,
+      [PODMAN_TOTAL]: servedMs - startMs,
       '  push and pulls, without starting a container': pulledMs - startMs,
       '  podman push': pushedMs - startMs,
     };
@@ -95,6 +98,9 @@ async function compare(cluster: SourceCluster, registry: string): Promise<void> 
     await onReceivers('rm', '--force', '--ignore', 'web');
   }
   for (const [name, runs] of results) printRuns(name, runs, 'ms');
+  for (const [system, name] of Object.entries({ mesoctl: DEPLOY_TOTAL, 'A script with podman': PODMAN_TOTAL }))
+    for (const ms of results.get(name) ?? [])
+      recordFigures({ 'Time until three hosts serve the change, s': ms / 1000 }, system);
 }
 
 if (process.env.MESOCTL_TEST_PRIVATE_NETWORK === '1') {

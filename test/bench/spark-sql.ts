@@ -19,7 +19,8 @@ import { JVM_FLAGS } from '../clients/java-library.js';
 import { install, type SparkSettings, submitCommand } from '../engines/install-spark.js';
 import { startCluster, untilAgentsActive } from '../harness/cluster.mjs';
 import { projectRoot, StartedProcess, until } from '../harness/process.mjs';
-import { compare, type Figures, parseCount } from './compare.js';
+import { compare, parseCount } from './compare.js';
+import type { Figures } from './figures.js';
 import { enterNetworkNamespace } from './peers/network-namespace.js';
 import { printHeader } from './report.js';
 

@@ -22,8 +22,8 @@ import { removeAgentNetwork } from './agent-network.mjs';
 /** The project's root directory. */
 export const projectRoot = join(dirname(fileURLToPath(import.meta.url)), '../..');
 
-/** The command under test. */
-export const mesoctlPath = join(projectRoot, 'bin/run.js');
+/** The command under test. The benchmarks set the variable to measure an installed package or another release. */
+export const mesoctlPath = process.env.MESOCTL_TEST_BIN ?? join(projectRoot, 'bin/run.js');
 
 /** The first interval of `until`. The QEMU guest sets a longer one, because each probe costs milliseconds there. */
 const POLL_MS = Number(process.env.MESOCTL_TEST_POLL_MS ?? 20);

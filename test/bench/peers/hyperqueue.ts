@@ -1,11 +1,16 @@
 /** A HyperQueue server and worker in one Python process, run as `nobody` in the caller's network namespace. Written for 0.27. */
 import { chownSync, existsSync, mkdirSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { execa } from 'execa';
 import { assert } from '../../../src/base/assert.js';
 import { StartedProcess, until } from '../../harness/process.mjs';
+import { installPython } from '../../harness/python.js';
+import { installOnce } from '../builds.js';
 import { isInOwnNetworkNamespace } from './network-namespace.js';
 
 const NOBODY = 65_534;
+const PYTHON = '/usr/bin/python3';
+const VERSION = '0.27.0';
 /** The PyPI package has no `hq` command and no arrays, so the job lists its tasks. */
 const SCRIPT = `
 import json, sys, time
@@ -27,6 +32,15 @@ with LocalCluster(worker_config=WorkerConfig(cores=int(sys.argv[1]))) as cluster
     time.sleep(3600)
 `;
 
+/** Installs HyperQueue from PyPI, puts it into PYTHONPATH, and resolves with its name and version. */
+export async function installHyperQueue(): Promise<string> {
+  process.env.PYTHONPATH = await installOnce('hyperqueue', async (directory) => {
+    const pip = ['-m', 'pip', '--python', PYTHON, 'install', '--target', directory, `hyperqueue==${VERSION}`];
+    await execa(await installPython(), pip);
+  });
+  return `HyperQueue ${VERSION}`;
+}
+
 export class HyperQueueCluster {
   readonly #home: string;
   readonly #process: StartedProcess;
@@ -37,7 +51,7 @@ export class HyperQueueCluster {
     mkdirSync(home);
     chownSync(home, NOBODY, NOBODY);
     this.#home = home;
-    const python = ['setpriv', `--reuid=${NOBODY}`, `--regid=${NOBODY}`, '--clear-groups', '/usr/bin/python3'];
+    const python = ['setpriv', `--reuid=${NOBODY}`, `--regid=${NOBODY}`, '--clear-groups', PYTHON];
     this.#process = new StartedProcess({
       name: 'hyperqueue',
       logPath: `${home}.log`,

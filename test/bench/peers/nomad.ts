@@ -1,17 +1,22 @@
 /**
- * One Nomad server and one client that runs real processes with `raw_exec`, both with their state on disk. They run as
- * `nobody` on their default ports, so the caller must have called `enterNetworkNamespace`. Written for Nomad 1.11.
+ * Nomad servers and one client that runs real processes with `raw_exec`, all with their state on disk. They run as
+ * `nobody` on fixed ports, so the caller must have called `enterNetworkNamespace`. Written for Nomad 1.11.
  */
-import { spawnSync } from 'node:child_process';
-import { chmodSync, chownSync, mkdirSync, writeFileSync } from 'node:fs';
+import { execFileSync } from 'node:child_process';
+import { chmodSync, chownSync, copyFileSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { assert } from '../../../src/base/assert.js';
+import { installFromConda } from '../../harness/conda.js';
 import { StartedProcess, until } from '../../harness/process.mjs';
+import { installOnce } from '../builds.js';
 import { callJson } from './call-json.js';
 import { isInOwnNetworkNamespace } from './network-namespace.js';
 
 const NOBODY = 65_534;
 const MHZ_PER_CPU = 1_000;
+
+/** The first server has the default ports. */
+const portsOf = (server: number) => ({ http: 4646 + 10 * server, rpc: 4647 + 10 * server, serf: 4648 + 10 * server });
 
 interface Size {
   readonly cpus: number;
@@ -27,15 +32,17 @@ interface NomadJob extends Size {
 }
 
 export class NomadCluster {
-  readonly #server: StartedProcess;
+  readonly servers: readonly StartedProcess[];
   #client: StartedProcess | undefined;
   readonly #clientStarted: Promise<void>;
 
   /** Starts the cluster without waiting for it. After `stop`, `sweep(directory)` removes any remaining tasks. */
-  constructor(directory: string, capacity: Size) {
+  constructor(directory: string, capacity: Size, servers = 1) {
     assert(isInOwnNetworkNamespace(), 'Nomad must run in the network namespace of the benchmark');
     chmodSync(directory, 0o755);
-    this.#server = startNomad(join(directory, 'nomad-server'), 'server {\n enabled = true\n bootstrap_expect = 1\n}');
+    this.servers = Array.from({ length: servers }, (_, at) =>
+      startNomad(join(directory, `nomad-server${at}`), serverSettings(at, servers)),
+    );
     this.#clientStarted = this.#startClient(directory, capacity);
     // `untilReady` and `stop` report a failure.
     this.#clientStarted.catch(() => undefined);
@@ -48,7 +55,7 @@ export class NomadCluster {
       pollMs: 25,
       explain: () => this.logs(),
     });
-    this.#client = startNomad(join(directory, 'nomad-client'), clientSettings(capacity));
+    this.#client = startNomad(join(directory, 'nomad-client'), clientSettings(capacity, this.servers.length));
   }
 
   /** Resolves once the client can run tasks. */
@@ -59,10 +66,21 @@ export class NomadCluster {
   }
 
   call<Result>(method: string, route: string, body?: object): Promise<Result> {
-    return callJson(method, `http://127.0.0.1:4646${route}`, body);
+    return callJson(method, `${urlOf(0)}${route}`, body);
   }
 
-  async submit({ command, count, cpus, id, memoryMb, type }: NomadJob): Promise<void> {
+  /** Resolves with the leader's index in `servers`. */
+  async findLeader(): Promise<number> {
+    const address = await this.call<string>('GET', '/v1/status/leader');
+    return this.servers.findIndex((_, at) => address.endsWith(`:${portsOf(at).rpc}`));
+  }
+
+  /** Submitting a job again changes nothing. */
+  async submit(
+    { command, count, cpus, id, memoryMb, type }: NomadJob,
+    server = 0,
+    signal?: AbortSignal,
+  ): Promise<void> {
     const task = {
       Name: 'task',
       Driver: 'raw_exec',
@@ -71,11 +89,11 @@ export class NomadCluster {
       Resources: { CPU: Math.round(cpus * MHZ_PER_CPU), MemoryMB: memoryMb },
     };
     const group = { Name: 'group', Count: count, EphemeralDisk: { SizeMB: 10 }, Tasks: [task] };
-    await this.call('POST', '/v1/jobs', { Job: { ID: id, Type: type, TaskGroups: [group] } });
+    await callJson('POST', `${urlOf(server)}/v1/jobs`, { Job: { ID: id, Type: type, TaskGroups: [group] } }, signal);
   }
 
   logs(): string {
-    return [this.#server, this.#client ?? []]
+    return [this.servers, this.#client ?? []]
       .flat()
       .map((one) => `--- ${one.name}, last output:\n${one.log()}`)
       .join('\n');
@@ -86,9 +104,17 @@ export class NomadCluster {
       await this.#clientStarted;
       await this.#client?.end('SIGINT');
     } finally {
-      await this.#server.end('SIGINT');
+      await Promise.all(this.servers.map((server) => server.end('SIGINT')));
     }
   }
+}
+
+function urlOf(server: number): string {
+  return `http://127.0.0.1:${portsOf(server).http}`;
+}
+
+function addressesOf(servers: number, port: 'rpc' | 'serf'): string {
+  return JSON.stringify(Array.from({ length: servers }, (_, at) => `127.0.0.1:${portsOf(at)[port]}`));
 }
 
 /** Returns the settings that keep a Nomad process on loopback, with its state below `directory`. */
@@ -120,12 +146,30 @@ function localNomadSettings(directory: string): string {
   `;
 }
 
-function clientSettings({ cpus, memoryMb }: Size): string {
+function serverSettings(at: number, servers: number): string {
+  const { http, rpc, serf } = portsOf(at);
+  const joining = `server_join {\n retry_join = ${addressesOf(servers, 'serf')}\n retry_interval = "1s"\n}`;
+  return `
+    name = "server${at}"
+    ports {
+      http = ${http}
+      rpc  = ${rpc}
+      serf = ${serf}
+    }
+    server {
+      enabled          = true
+      bootstrap_expect = ${servers}
+      ${servers > 1 ? joining : ''}
+    }
+  `;
+}
+
+function clientSettings({ cpus, memoryMb }: Size, servers: number): string {
   return `
     ports { http = 5656 }
     client {
       enabled           = true
-      servers           = ["127.0.0.1:4647"]
+      servers           = ${addressesOf(servers, 'rpc')}
       network_interface = "lo"
       cpu_total_compute = ${cpus * MHZ_PER_CPU}
       memory_total_mb   = ${memoryMb}
@@ -158,12 +202,11 @@ function startNomad(home: string, settings: string): StartedProcess {
   });
 }
 
-/** Returns the first line of `program --version`. Throws if the program is missing. */
-export function versionOf(program: string): string {
-  const { error, stdout } = spawnSync(program, ['--version'], { encoding: 'utf8' });
-  if (error === undefined) return stdout.split('\n')[0] ?? '';
-  throw new Error(
-    `cannot run ${program} (${error.message}). To get it: micromamba create -p FOLDER -c conda-forge ${program}; ` +
-      'then put FOLDER/bin in PATH',
+/** Puts Nomad from conda-forge into PATH, and resolves with its name and version. It is copied, because `nobody` may be unable to read the cache. */
+export async function installNomad(): Promise<string> {
+  const bin = await installOnce('nomad', async (directory) =>
+    copyFileSync(join(await installFromConda('nomad', '1.11'), 'nomad'), join(directory, 'nomad')),
   );
+  process.env.PATH = `${bin}:${process.env.PATH}`;
+  return `Nomad ${/\d+(\.\d+)+/.exec(execFileSync('nomad', ['--version'], { encoding: 'utf8' }))?.[0]}`;
 }

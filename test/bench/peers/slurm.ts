@@ -2,7 +2,7 @@
  * One slurmctld, a slurmd for each node, and their munged. They run as `nobody` on fixed ports, so the caller must have called
  * `enterNetworkNamespace`. Written for Slurm 22.05.
  */
-import { execFile, execFileSync } from 'node:child_process';
+import { execFile, execFileSync, spawnSync } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { chownSync, existsSync, mkdirSync, writeFileSync } from 'node:fs';
 import { hostname } from 'node:os';
@@ -18,6 +18,13 @@ const AS_NOBODY = [`--reuid=${NOBODY}`, `--regid=${NOBODY}`, '--clear-groups'];
 interface SlurmNode {
   readonly cpus: number;
   readonly gpus: number;
+}
+
+/** Returns Slurm's name and version. Throws if it is not installed. */
+export function describeSlurm(): string {
+  const { error, stdout } = spawnSync('slurmctld', ['-V'], { encoding: 'utf8' });
+  if (error === undefined) return `Slurm ${/\d+\.\d+/.exec(stdout)?.[0]}`;
+  throw new Error(`cannot run Slurm (${error.message}). Install Debian's slurmctld, slurmd, slurm-client and munge`);
 }
 
 export class SlurmCluster {

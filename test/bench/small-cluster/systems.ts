@@ -1,16 +1,18 @@
 /** Starts mesoctl or Nomad with one server and one agent, behind one interface. Neither waits for its processes. */
 import { basename, join } from 'node:path';
 import { StartedProcess } from '../../harness/process.mjs';
+import { buildEnvironment } from '../builds.js';
 import { callJson } from '../peers/call-json.js';
 import { NomadCluster } from '../peers/nomad.js';
 
 const CAPACITY = { cpus: 64, memoryMb: 16_000 };
+export const TOO_MANY_CPUS = 2 * CAPACITY.cpus;
 const TASK = { cpus: 0.01, memoryMb: 32 };
 
 export interface SmallCluster {
-  /** The command line that lists the services. */
-  readonly listCommand: readonly [string, ...string[]];
-  createService(id: string, command: string, count: number): Promise<unknown>;
+  /** The system's command-line client. */
+  readonly command: string;
+  createService(id: string, command: string, count: number, cpus?: number): Promise<unknown>;
   removeService(id: string): Promise<unknown>;
   /** Defines a job of one task, and starts it. */
   runJob(id: string, command: string): Promise<unknown>;
@@ -19,16 +21,16 @@ export interface SmallCluster {
 }
 
 export function environmentOf(directory: string): NodeJS.ProcessEnv {
-  return { PATH: process.env.PATH, HOME: directory };
+  return { PATH: process.env.PATH, HOME: directory, ...buildEnvironment() };
 }
 
-/** Runs `binPath` as an executable, as a user's shell does. */
-export function startMesoctl(directory: string, binPath: string, agentFlags: readonly string[] = []): SmallCluster {
+/** Runs `command` as an executable, as a user's shell does. */
+export function startMesoctl(directory: string, command: string, agentFlags: readonly string[] = []): SmallCluster {
   const start = (name: string, ...args: readonly string[]) =>
     new StartedProcess({
       name,
       logPath: join(directory, `${name}.log`),
-      command: binPath,
+      command,
       args: [name, ...args, '--work-dir', join(directory, name)],
       env: environmentOf(directory),
     });
@@ -46,8 +48,9 @@ export function startMesoctl(directory: string, binPath: string, agentFlags: rea
     callJson(method, `http://127.0.0.1:8080${route}`, body);
   const size = { cpus: TASK.cpus, mem: TASK.memoryMb, disk: 0 };
   return {
-    listCommand: [binPath, 'app', 'list'],
-    createService: (id, cmd, instances) => call('POST', '/v2/apps', { id, cmd, instances, ...size }),
+    command,
+    createService: (id, cmd, instances, cpus = TASK.cpus) =>
+      call('POST', '/v2/apps', { id, cmd, instances, ...size, cpus }),
     removeService: (id) => call('DELETE', `/v2/apps/${id}?force=true`),
     runJob: async (id, cmd) => {
       await call('POST', '/v1/jobs', { id, run: { cmd, ...size } });
@@ -64,8 +67,9 @@ export function startMesoctl(directory: string, binPath: string, agentFlags: rea
 export function startNomad(directory: string): SmallCluster {
   const nomad = new NomadCluster(directory, CAPACITY);
   return {
-    listCommand: ['nomad', 'job', 'status'],
-    createService: (id, command, count) => nomad.submit({ id, type: 'service', command, count, ...TASK }),
+    command: 'nomad',
+    createService: (id, command, count, cpus = TASK.cpus) =>
+      nomad.submit({ id, type: 'service', command, count, ...TASK, cpus }),
     removeService: (id) => nomad.call('DELETE', `/v1/job/${id}?purge=true`),
     runJob: (id, command) => nomad.submit({ id, type: 'batch', command, count: 1, ...TASK }),
     logs: () => nomad.logs(),

@@ -5,6 +5,8 @@ import { until } from '../../harness/process.mjs';
 
 const DEADLINE_MS = 300_000;
 
+export const keepRunning = (command: string) => `${command}; exec sleep 600`;
+
 /**
  * Returns the time in ms from calling `submit` until `count` tasks have run the shell command that it receives. `name`
  * must be unique within `directory`.
