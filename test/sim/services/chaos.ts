@@ -90,7 +90,7 @@ export class Chaos {
   #takeOver(agentId: string): void {
     const agent = this.#world.cluster.agents.get(agentId);
     if (agent?.standing === 'registered') agent.standing = 'silent';
-    this.#world.restart();
+    this.#world.replaceScheduler();
   }
 
   /** Advances each task's state at random. */
@@ -188,6 +188,11 @@ export class Chaos {
   /* -------------------------------------------------------------- what has to hold */
 
   #check(effect: ServicesEffect): void {
+    if (effect.kind === 'kill') {
+      const stored = this.#storedTask(effect.taskId);
+      if (stored !== undefined && stored.phase !== 'stopping' && !isPodTerminating(stored))
+        throw new Violation(`${effect.taskId} is killed, but its stored phase is ${stored.phase}`);
+    }
     if (effect.type !== 'afterPersist') return;
     if (effect.kind === 'accept')
       for (const taskId of effect.taskIds) {

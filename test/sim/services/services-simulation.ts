@@ -1,9 +1,9 @@
 /**
  * Runs the services core in virtual time with a fake store and cluster. It performs effects as the shell does: one
  * store write, then the dependent effects in order. The process may crash between any two effects, and its successor
- * starts from the stored records.
+ * starts from the stored records. With `revocations`, it loses only its lease there, and keeps running.
  */
-import { seededRandom } from '../../../src/base/random.js';
+import { type Random, seededRandom } from '../../../src/base/random.js';
 import type { JobSchedulerHooks } from '../../../src/services/core/protocol/job-hooks.js';
 import type { JobChange, JobChangeResult } from '../../../src/services/core/protocol/job-protocol.js';
 import type {
@@ -18,12 +18,16 @@ import { storedRecordIdOf } from '../../../src/services/core/protocol/record-nam
 import { ServicesCore, type ServicesCoreOptions } from '../../../src/services/core/services-core.js';
 import { type Instance, taskIdOf } from '../../../src/services/records/instances.js';
 import { FakeCluster } from './cluster.js';
+import { DeposedScheduler, type Revocations } from './deposed-scheduler.js';
 import { FakeSecrets } from './fake-secrets.js';
 import { measureNothing, simpleMatch } from './simple-match.js';
 
 export const START_UNIX_MS = Date.UTC(2026, 0, 1);
 /** The maximum number of steps without time advancing. A core that needs more is in a livelock. */
 const MAX_STEPS = 10_000;
+/** How long after a revocation the successor may subscribe, and how much later the deposed scheduler may notice it. */
+const SUBSCRIBE_DELAYS_MS = [0, 10, 1_000, 3_000];
+const NOTICE_DELAYS_MS = [1_000, 1_000, 35_000];
 
 export interface ServicesSimulationOptions {
   readonly seed?: number;
@@ -52,12 +56,25 @@ export interface ServicesSimulationOptions {
   readonly splitsWrites?: boolean;
   /** Called before each effect. Returning true crashes the process at that point. */
   readonly crashes?: (effect: ServicesEffect) => boolean;
+  readonly revocations?: Revocations | undefined;
 }
 
 /** How a member responds to its leader check: with status 200, with status 503, or not at all. */
 export type LeaderResponse = 'passes' | 'fails' | 'silent';
 
-class Crash extends Error {}
+class Crash extends Error {
+  constructor(readonly unperformed: readonly ServicesEffect[]) {
+    super();
+  }
+}
+
+/** The time during which a deposed scheduler still runs. */
+interface Overlap {
+  readonly deposed: DeposedScheduler;
+  /** When the successor subscribes, and when the deposed scheduler stops, in virtual ms. */
+  readonly subscribesAtMs: number;
+  readonly endsAtMs: number;
+}
 
 export class ServicesSimulation {
   /** The number of snapshot restores that the next connection reports. */
@@ -80,6 +97,10 @@ export class ServicesSimulation {
   #connections = 0;
   #requests = 0;
   #uuids = 0;
+  #revocations: (Revocations & { readonly random: Random }) | undefined;
+  #overlap: Overlap | undefined;
+  /** True while `replaceScheduler` starts a successor next to a deposed scheduler. */
+  #isRevoking = false;
   readonly #options: ServicesSimulationOptions;
 
   constructor(options: ServicesSimulationOptions = {}) {
@@ -87,6 +108,12 @@ export class ServicesSimulation {
     this.cluster = options.cluster ?? new FakeCluster();
     this.core = this.#begin();
     this.connect(true);
+    this.enableRevocations(options.revocations);
+  }
+
+  /** Makes each later crash and `replaceScheduler` a wrong revocation of the lease. */
+  enableRevocations(revocations: Revocations | undefined): void {
+    this.#revocations = revocations && { ...revocations, random: seededRandom(revocations.seed) };
   }
 
   get unixMs(): number {
@@ -98,14 +125,39 @@ export class ServicesSimulation {
     this.crashCount++;
     this.leaderProbes.clear();
     this.#events = [];
-    this.cluster.disconnect();
     this.secrets.watch(undefined);
     this.core = this.#begin();
+    if (this.#isRevoking) return;
+    this.#overlap = undefined;
+    this.cluster.disconnect();
     this.connect(true);
   }
 
+  /** Like `restart`, but with `revocations` the previous scheduler keeps running, and attempts its `unperformed` effects. */
+  replaceScheduler(unperformed: readonly ServicesEffect[] = []): void {
+    // A scheduler that has not subscribed yet makes no calls, so its revocation equals a crash.
+    if (this.#revocations === undefined || this.#overlap?.deposed.isSubscribed === true) {
+      this.restart();
+      return;
+    }
+    const { lacksFence = false, random } = this.#revocations;
+    const pick = (delays: readonly number[]) => delays[Math.floor(random.next() * delays.length)] ?? 0;
+    const deposed = new DeposedScheduler(this.core, this.#events, lacksFence, (effect) => {
+      this.#options.onEffect?.(effect);
+      if (effect.type === 'persist') this.#write(effect);
+      else this.#carryOut(effect);
+    });
+    this.#isRevoking = true;
+    this.#overlap = undefined;
+    this.restart();
+    this.#isRevoking = false;
+    const subscribesAtMs = this.elapsedMs + pick(SUBSCRIBE_DELAYS_MS);
+    this.#overlap = { deposed, subscribesAtMs, endsAtMs: subscribesAtMs + pick(NOTICE_DELAYS_MS) };
+    deposed.attempt(unperformed);
+  }
+
   post(...events: readonly ServicesEvent[]): void {
-    this.#events.push(...events);
+    for (const event of events) if (this.#overlap?.deposed.receive(event) !== true) this.#events.push(event);
   }
 
   /**
@@ -141,6 +193,7 @@ export class ServicesSimulation {
       if (steps === MAX_STEPS) throw new Error('the core does not quiesce');
       this.cluster.unixMs = this.unixMs;
       this.cluster.offer();
+      if (this.#advanceOverlap()) continue;
       const due = this.core.nextDeadlineMs() ?? Number.POSITIVE_INFINITY;
       if (this.#events.length === 0 && due > this.elapsedMs) return;
       const events = this.#events;
@@ -163,8 +216,25 @@ export class ServicesSimulation {
       this.#perform(effects);
     } catch (error) {
       if (!(error instanceof Crash)) throw error;
-      this.restart();
+      this.replaceScheduler(error.unperformed);
     }
+  }
+
+  /** When the deposed scheduler or the end of the overlap next needs attention, in virtual ms. */
+  get #overlapDueMs(): number {
+    if (this.#overlap === undefined) return Number.POSITIVE_INFINITY;
+    const { deposed, endsAtMs, subscribesAtMs } = this.#overlap;
+    return Math.min(deposed.dueMs, deposed.isSubscribed ? subscribesAtMs : endsAtMs);
+  }
+
+  /** Does the next thing that is due in the overlap. Returns false if nothing is. */
+  #advanceOverlap(): boolean {
+    if (this.#overlap === undefined || this.#overlapDueMs > this.elapsedMs) return false;
+    const { deposed } = this.#overlap;
+    if (deposed.dueMs <= this.elapsedMs) deposed.step({ monotonicMs: this.elapsedMs, unixMs: this.unixMs });
+    else if (deposed.isSubscribed) this.connect(true);
+    else this.#overlap = undefined;
+    return true;
   }
 
   /** Advances virtual time, handling each deadline when it is due. */
@@ -172,7 +242,7 @@ export class ServicesSimulation {
     const end = this.elapsedMs + ms;
     this.settle();
     for (;;) {
-      const due = this.core.nextDeadlineMs() ?? Number.POSITIVE_INFINITY;
+      const due = Math.min(this.core.nextDeadlineMs() ?? Number.POSITIVE_INFINITY, this.#overlapDueMs);
       if (due > end) break;
       this.elapsedMs = Math.max(this.elapsedMs, due);
       this.settle();
@@ -182,6 +252,9 @@ export class ServicesSimulation {
   }
 
   connect(isNewProcess = false): void {
+    const deposed = this.#overlap?.deposed;
+    const replacesDeposed = deposed?.isSubscribed === true;
+    if (replacesDeposed) deposed.isSubscribed = false;
     this.cluster.unixMs = this.unixMs;
     const { hasRequests, seed = 1, hasDigests = (seed + this.#connections++) % 2 === 0 } = this.#options;
     this.post({
@@ -199,7 +272,7 @@ export class ServicesSimulation {
         rescinded: (offerId) => this.post({ kind: 'rescinded', offerId }),
         operation: (status) => this.post({ kind: 'operation', status }),
       },
-      isNewProcess,
+      isNewProcess || replacesDeposed,
     );
   }
 
@@ -233,21 +306,25 @@ export class ServicesSimulation {
   #perform(effects: readonly ServicesEffect[]): void {
     const writes = effects.filter((effect) => effect.type === 'persist');
     const [first] = writes;
-    if (first !== undefined) this.#see(first);
+    if (first !== undefined) this.#see(first, effects, 0);
     for (const write of writes) {
-      if (first !== write && this.#options.splitsWrites === true) this.#see(write);
+      if (first !== write && this.#options.splitsWrites === true) this.#see(write, effects, effects.indexOf(write));
       else if (first !== write) this.#options.onEffect?.(write);
-      if (write.kind === 'put') this.stored.set(keyOf(write.record), asStored(write.record));
-      else this.stored.delete(`${write.name.kind} ${write.name.id}`);
+      this.#write(write);
     }
-    for (const effect of effects) {
-      if (effect.type === 'persist') continue;
+    const calls = effects.filter((effect) => effect.type !== 'persist');
+    for (const [at, effect] of calls.entries()) {
       const parts = effect.kind === 'accept' && !this.#options.hasRequests ? effect.parts : undefined;
       for (const part of parts ?? [effect]) {
-        this.#see(part);
+        this.#see(part, calls, at);
         this.#carryOut(part);
       }
     }
+  }
+
+  #write(write: Extract<ServicesEffect, { readonly type: 'persist' }>): void {
+    if (write.kind === 'put') this.stored.set(keyOf(write.record), asStored(write.record));
+    else this.stored.delete(`${write.name.kind} ${write.name.id}`);
   }
 
   #accept({ offerIds, operations, taskIds }: Extract<ServicesEffect, { readonly kind: 'accept' }>): void {
@@ -259,8 +336,9 @@ export class ServicesSimulation {
     this.post({ kind: 'not-accepted', taskIds, outcome, reason: fate });
   }
 
-  #see(effect: ServicesEffect): void {
-    if (this.#options.crashes?.(effect) === true) throw new Crash();
+  /** Reports the next effect, unless the process crashes before it. `effects` from index `at` are not performed yet. */
+  #see(effect: ServicesEffect, effects: readonly ServicesEffect[], at: number): void {
+    if (this.#options.crashes?.(effect) === true) throw new Crash(effects.slice(at));
     this.#options.onEffect?.(effect);
   }
 

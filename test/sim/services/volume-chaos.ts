@@ -155,7 +155,7 @@ export class VolumeChaos {
     else if (dice < 0.7) cluster.returnAgent(agentId);
     else if (dice < 0.76) cluster.broken.add(agentId);
     else if (dice < 0.84) cluster.broken.clear();
-    else if (dice < 0.88) this.#world.restart();
+    else if (dice < 0.88) this.#world.replaceScheduler();
     else if (dice < 0.9 && agentId === 'a3') this.#world.markGone(agentId);
   }
 

@@ -1,5 +1,6 @@
 // Several clients take leases and write while leaders change, messages are delayed and responses are lost. A lease
-// never has two holders, and each acknowledged write is applied exactly once.
+// never has two holders, and each acknowledged write is applied exactly once. If leases are revoked by mistake, their
+// tokens still keep a former holder from writing.
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { MesoError } from '../../../src/base/error.js';
 import { seededRandom } from '../../../src/base/random.js';
@@ -14,6 +15,7 @@ import { SimulatedCluster, type SimulatedMaster, sleep } from './support/simulat
 const SEEDS = 6;
 const SIMULATED_MS = 60_000;
 const CLIENTS = 4;
+const REVOCATIONS = 20;
 const TTL_MS = 2_000;
 const NAMESPACE = 'n';
 const WRITER = {};
@@ -164,3 +166,67 @@ async function simulate(seed: number): Promise<void> {
   expect(history.taken).toBeGreaterThan(3);
   cluster.close();
 }
+
+/** Reads a list once for each lease, and then extends it without compare-and-set, so only the lease protects it. */
+async function addAsHolder(cluster: SimulatedCluster, holder: string, written: Set<string>, isFenced: boolean) {
+  const line = new UnreliableClient(cluster);
+  const source = { client: line, clock: systemClock, namespace: NAMESPACE };
+  for (let count = 0; ;) {
+    const lease = await acquireLease(source, 'leader', { holder, ttlMs: TTL_MS, value: holder });
+    try {
+      const store_read = { namespace: NAMESPACE, keys: ['words'] };
+      const { store_entries } = await line.callExtension({ type: 'STORE_READ', store_read });
+      let text = Buffer.from(store_entries?.entries?.[0]?.value ?? []).toString();
+      while (!lease.lost.aborted) {
+        const word = `${holder}.${count++}`;
+        text += ` ${word}`;
+        const changes = [{ key: 'words', value: Buffer.from(text) }];
+        const store_write = { namespace: NAMESPACE, changes, lease: isFenced ? lease.id : undefined };
+        await line.callExtension({ type: 'STORE_WRITE', store_write });
+        written.add(word);
+      }
+    } catch (error) {
+      if (!(error instanceof MesoError)) throw error;
+      await lease.release().catch(() => undefined);
+    }
+  }
+}
+
+/** Revokes the lease of a running holder every few seconds. Returns the acknowledged words that the list lacks. */
+async function simulateRevocations(seed: number, isFenced: boolean): Promise<readonly string[]> {
+  const cluster = new SimulatedCluster(seededRandom(seed));
+  const written = new Set<string>();
+  for (let i = 0; i < CLIENTS; i++) void addAsHolder(cluster, `c${i}`, written, isFenced);
+  cluster.elect();
+  for (let round = 0; round < REVOCATIONS; round++) {
+    await vi.advanceTimersByTimeAsync(500 + cluster.random.next() * 3_000);
+    const key = { namespace: NAMESPACE, name: 'leader' };
+    const desk = cluster.leader?.desk;
+    desk
+      ?.holderOf(key)
+      .then((lease) => lease && desk.releaseLease({ ...key, token: lease.token }, WRITER))
+      .catch(() => undefined);
+    if (cluster.random.next() < 0.2) cluster.elect();
+  }
+  await vi.advanceTimersByTimeAsync(10_000);
+  const acknowledged = [...written];
+  const reading = cluster.leader?.desk.read({ namespace: NAMESPACE, keys: ['words'] }, WRITER);
+  await vi.advanceTimersByTimeAsync(1_000);
+  const page = passed(await (reading as NonNullable<typeof reading>));
+  vi.clearAllTimers();
+  cluster.close();
+  expect(new Set(acknowledged.map((word) => word.split('.')[0])).size).toBeGreaterThan(1);
+  const words = String(Buffer.from(page.entries?.[0]?.value ?? [])).split(' ');
+  return acknowledged.filter((word) => !words.includes(word));
+}
+
+test('a holder whose lease was revoked by mistake overwrites no acknowledged write', async () => {
+  for (const run of budgetedRuns(Number(process.env.MESOCTL_SEEDS ?? SEEDS))) {
+    const seed = testSeed() + run;
+    expect(await simulateRevocations(seed, true), `MESOCTL_SEED=${seed}`).toEqual([]);
+  }
+});
+
+test('the simulation of revocations detects writes that do not carry the lease', async () => {
+  expect(await simulateRevocations(1, false)).not.toEqual([]);
+});

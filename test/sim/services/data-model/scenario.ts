@@ -1,5 +1,6 @@
 /** Draws the steps of a seed. A step selects its object by position, so it stays valid when others are removed. */
 import { seededRandom } from '../../../../src/base/random.js';
+import type { Revocations } from '../deposed-scheduler.js';
 import type { ProjectFile } from './project-file.js';
 
 export type Accident = 'power loss' | 'partition' | 'drain' | 'gone' | 'return';
@@ -23,6 +24,7 @@ export interface Step {
 export interface Scenario {
   readonly seed: number;
   readonly steps: readonly Step[];
+  readonly revocations?: Revocations | undefined;
 }
 
 export const PLAIN_FILE: ProjectFile = {

@@ -30,10 +30,12 @@ export async function play({
   finish = followAdvice,
   onEffect,
   onStep,
+  revocations,
   seed,
   steps,
 }: ObservedScenario): Promise<Outcome> {
   const operator = new Operator(seed, PLAIN_FILE, onEffect);
+  operator.world.enableRevocations(revocations);
   const { covered, transcript } = operator;
   try {
     await operator.rest();
@@ -63,7 +65,7 @@ async function playStep(operator: Operator, step: Step): Promise<unknown> {
       return changeMachine(operator, action, pick);
     case 'takeover':
       operator.note(action);
-      return world.restart();
+      return world.replaceScheduler();
     case 'snapshot':
       operator.note(action);
       oracle.snapshotSaved();

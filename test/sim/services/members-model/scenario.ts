@@ -1,5 +1,6 @@
 /** Draws the steps of a seed. Any step may be removed, because each chooses its object when it is played. */
 import { seededRandom } from '../../../../src/base/random.js';
+import type { Revocations } from '../deposed-scheduler.js';
 import type { Fault } from './member-cluster.js';
 import { type ProjectFile, SERVICES } from './project-file.js';
 
@@ -43,6 +44,7 @@ export interface Step {
 export interface Scenario {
   readonly seed: number;
   readonly steps: readonly Step[];
+  readonly revocations?: Revocations | undefined;
 }
 
 const STEPS = 5;

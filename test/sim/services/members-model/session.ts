@@ -15,9 +15,10 @@ export interface Outcome extends Pick<Operator, 'covered' | 'transcript'> {
   readonly error?: Error;
 }
 
-export async function play({ seed, steps }: Scenario): Promise<Outcome> {
+export async function play({ revocations, seed, steps }: Scenario): Promise<Outcome> {
   const hasBackup = steps.some((step) => step.do === 'backup');
   const operator = new Operator(seed, hasBackup);
+  operator.cluster.enableRevocations(revocations);
   const { covered, transcript } = operator;
   try {
     for (const step of steps) {
@@ -58,7 +59,7 @@ async function playStep(operator: Operator, { do: action, edit, pick = 0 }: Step
       return operator.scaleApp(service, 1 + ((pick >> 1) % 4));
     case 'takeover':
       operator.note(action);
-      return cluster.restart();
+      return cluster.replaceScheduler();
     case 'crash before accept':
     case 'crash before kill':
     case 'crash before scopes-changed':

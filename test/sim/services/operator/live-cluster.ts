@@ -215,7 +215,7 @@ export class LiveCluster {
       );
     }
     this.#probes.clear();
-    this.world.restart();
+    this.world.replaceScheduler();
     this.world.post({ kind: 'agents', changed: [...this.#facts.values()], gone: [], isWhole: true });
   }
 

@@ -28,8 +28,8 @@ import {
   type Scenario,
 } from './scenario.js';
 
-/** The parts of the product that a planted bug can replace. */
-export type Product = Pick<ServicesSimulationOptions, 'Core'> & Partial<Rules>;
+/** The parts of the product that a planted bug can replace, and the kind of takeovers. */
+export type Product = Pick<ServicesSimulationOptions, 'Core' | 'revocations'> & Partial<Rules>;
 
 /** By app: the new definition, or undefined to delete the app. */
 type Edits = ReadonlyMap<AppName, Definition | undefined>;

@@ -1,5 +1,6 @@
 /** Draws the cluster and the steps of a scenario from a seed. */
 import { seededRandom } from '../../../../src/base/random.js';
+import type { Revocations } from '../deposed-scheduler.js';
 import { type Settings, SIZE, WORKLOADS, type Workload } from './definitions.js';
 import type { PluginFault } from './machine.js';
 import type { ClusterOptions } from './storage-cluster.js';
@@ -30,6 +31,7 @@ export interface Step {
 export interface Scenario {
   readonly seed: number;
   readonly steps: readonly Step[];
+  readonly revocations?: Revocations | undefined;
 }
 
 const STEPS = 14;

@@ -17,9 +17,10 @@ const SERVICES = { db: ['db'], etcd: ['etcd-0', 'etcd-1'], shop: ['web', 'worker
 const RECOVERY_SECONDS = 1800;
 const OUTAGE_MS = 20_000;
 
-export async function play({ seed, steps }: Scenario): Promise<Outcome> {
+export async function play({ revocations, seed, steps }: Scenario): Promise<Outcome> {
   const { workloads, ...options } = setupOf(seed);
   const session = new Session(new Operator(options), workloads);
+  session.operator.enableRevocations(revocations);
   const { transcript } = session.operator;
   transcript.unshift(JSON.stringify({ ...options, workloads: [...workloads] }));
   try {
@@ -53,7 +54,7 @@ class Session {
     const { provider, timeline } = operator;
     switch (action) {
       case 'takeover':
-        operator.restart();
+        operator.replaceScheduler();
         break;
       case 'election':
         operator.elect();

@@ -81,7 +81,7 @@ export class ProjectCluster {
 
   takeOver(afterEffects: number): void {
     this.#effectsUntilCrash = afterEffects;
-    if (afterEffects === 0) this.world.restart();
+    if (afterEffects === 0) this.world.replaceScheduler();
   }
 
   lose(agent: string): void {
