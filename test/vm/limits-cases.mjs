@@ -17,7 +17,6 @@ export function addLimitsCases(runner) {
   let disk;
   const containers = new GuestContainers((dir) => {
     disk = mountDisk(dir);
-    writeFileSync('/proc/sys/vm/nr_hugepages', String(PAGES));
     return {
       cgroupsRoot: 'mesos-limits',
       isolation: ISOLATION.split(','),
@@ -60,10 +59,18 @@ export function addLimitsCases(runner) {
     const pages = join(await containers.ready(), 'pages');
     mkdirSync(pages);
     execFileSync('mount', ['-t', 'hugetlbfs', '-o', 'pagesize=2M', 'none', pages]);
-    const take = (mb) => `fallocate -l ${mb}M ${pages}/${mb} 2>/dev/null && echo ${mb}; rm -f ${pages}/${mb}`;
-    checkEqual(await run(`${take(6)}; ${take(4)}`), '4', 'allocated MB');
-    const free = /^HugePages_Free:\s+(\d+)$/m.exec(checks.read('/proc', 'meminfo'))?.[1];
-    checkEqual(free, String(PAGES), 'free pages');
+    const freePages = () => Number(/^HugePages_Free:\s+(\d+)$/m.exec(checks.read('/proc', 'meminfo'))?.[1]);
+    // The kernel silently provides fewer pages while its memory is fragmented.
+    await until(`the guest has ${PAGES} huge pages`, () => {
+      writeFileSync('/proc/sys/vm/compact_memory', '1');
+      writeFileSync('/proc/sys/vm/nr_hugepages', String(PAGES));
+      return freePages() === PAGES;
+    });
+    const take = (mb) => run(`fallocate -l ${mb}M ${pages}/${mb} 2>&1 && echo allocated; rm -f ${pages}/${mb}`);
+    const refusal = await take(6);
+    check(refusal.includes('No space left on device'), `allocating 6 MB printed ${JSON.stringify(refusal)}`);
+    checkEqual(await take(4), 'allocated', 'the output of allocating 4 MB');
+    checkEqual(freePages(), PAGES, 'free pages');
   });
 
   return async () => {
