@@ -97,6 +97,12 @@ export async function verifyTicket(text: string, options: TicketVerifyOptions): 
   }
 }
 
+/** Returns when a verified ticket or its signer's certificate expires, whichever is first, in Unix ms. */
+export function ticketValidUntilMs(text: string, { expiresAtMs = 0 }: Caller): number {
+  const { certificate } = signerOf(decodeProtectedHeader(text).x5c?.[0] ?? '');
+  return Math.min(expiresAtMs, Date.parse(certificate.validTo));
+}
+
 function callerOf(claims: Readonly<Record<string, unknown>>): Caller {
   const { credential, exp, level, roles, root, run_as: runAs, sub, view_roles: viewRoles } = claims;
   return {

@@ -100,3 +100,12 @@ test('a ticket follows the account that it was issued for, and is revoked with i
   await accounts.deleteUser('eve');
   expect(await ask(`Bearer ${ticket}`)).toContain('deleted');
 });
+
+test('a repeated ticket is authenticated synchronously, so that its signatures are checked only once', async () => {
+  nowMs = NOW;
+  const caller = { proof: 'ticket', principal: 'scheduler', level: 'admin' } as const;
+  const { ticket } = await issueTicket(caller, { audience: MASTERS_AUDIENCE, identity, nowMs });
+  const authenticate = () => authenticator.authenticateHeader(`Bearer ${ticket}`, '192.0.2.1', 'scheduler');
+  await authenticate();
+  expect(authenticate()).toMatchObject(caller);
+});

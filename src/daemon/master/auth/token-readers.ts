@@ -4,7 +4,8 @@
 import { isRejection, type Rejection } from '../../../base/rejection.js';
 import type { KeyRing } from '../../../net/key-ring.js';
 import type { Caller } from '../../../security/caller.js';
-import { isTicket, MASTERS_AUDIENCE, verifyTicket } from '../../../security/tickets/tickets.js';
+import { TicketCache } from '../../../security/tickets/ticket-cache.js';
+import { MASTERS_AUDIENCE } from '../../../security/tickets/tickets.js';
 import type { TokenVerifier } from '../../auth/requests/request-authenticator.js';
 import type { Accounts } from '../accounts/accounts.js';
 
@@ -14,14 +15,14 @@ export interface TokenVerifierOptions {
 }
 
 export function createTokenVerifiers({ accounts, keys }: TokenVerifierOptions): readonly TokenVerifier[] {
+  const tickets = new TicketCache(MASTERS_AUDIENCE);
   return [
     (text, nowMs) => (text.startsWith('mct_') ? accounts.checkToken(text, nowMs) : undefined),
     (text, nowMs) => {
-      const { authorities, revoked } = keys.identity;
-      if (!isTicket(text)) return undefined;
-      return verifyTicket(text, { audience: MASTERS_AUDIENCE, nowMs, authorities, revoked }).then((caller) =>
-        isRejection(caller) ? caller : withCurrentAccount(accounts, caller, nowMs),
-      );
+      const found = tickets.verify(text, keys.identity, nowMs);
+      if (found instanceof Promise)
+        return found.then((caller) => (isRejection(caller) ? caller : withCurrentAccount(accounts, caller, nowMs)));
+      return found && withCurrentAccount(accounts, found, nowMs);
     },
   ];
 }
