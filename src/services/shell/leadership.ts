@@ -40,6 +40,8 @@ const MAX_TTL_MS = 20_000;
 const REPEATED_LOSS_MS = 10 * 60_000;
 /** Polling interval for the current lease holder. */
 const POLL_INTERVAL_MS = 1_000;
+/** Polling interval for the successor of a holder that has exited. */
+const SUCCESSOR_POLL_INTERVAL_MS = 50;
 const BACK_OFF = { firstMs: 250, maxMs: 10_000 };
 
 export class Leadership {
@@ -53,6 +55,8 @@ export class Leadership {
   #confirmedAtMs = Number.NEGATIVE_INFINITY;
   /** The lease whose holder is watched for its exit. */
   #watched: { readonly token: number; readonly ended: AbortController } | undefined;
+  /** The token of the last holder that was seen to exit, and when, in monotonic ms. */
+  #exited: { readonly token: number; readonly atMs: number } | undefined;
   #revoked = new AbortController();
 
   constructor(options: LeadershipOptions) {
@@ -60,12 +64,17 @@ export class Leadership {
   }
 
   /**
-   * Address of the active scheduler. Undefined if that is this process, if there is none, or if the masters have not
-   * confirmed it within the lease TTL.
+   * Address of the active scheduler. Undefined if that is this process, if there is none, if it has just exited, or if
+   * the masters have not confirmed it within the lease TTL.
    */
   get holder(): Address | undefined {
     const isStale = systemClock.now().monotonicMs - this.#confirmedAtMs > TTL_MS;
-    return this.#isLeading || isStale ? undefined : this.#holder;
+    return this.#isLeading || isStale || this.#awaitsSuccessor ? undefined : this.#holder;
+  }
+
+  /** True after the holder's exit, until the masters name another holder or the TTL has passed. */
+  get #awaitsSuccessor(): boolean {
+    return this.#exited !== undefined && systemClock.now().monotonicMs - this.#exited.atMs < TTL_MS;
   }
 
   /** Competes for the lease until the signal aborts. Rejects on an internal error, or if the process must restart. */
@@ -153,6 +162,7 @@ export class Leadership {
       if (!this.#isLeading)
         try {
           const found = await store.readLease(NAME);
+          if (found !== undefined && found.token !== this.#exited?.token) this.#exited = undefined;
           const address = found && found.holder !== self ? parseAddress(found.value) : undefined;
           this.#holder = isRejection(address) ? undefined : address;
           this.#confirmedAtMs = systemClock.now().monotonicMs;
@@ -160,7 +170,8 @@ export class Leadership {
         } catch {
           // The last known holder stays in use during a short election.
         }
-      await pause(POLL_INTERVAL_MS, signal);
+      const intervalMs = this.#awaitsSuccessor ? SUCCESSOR_POLL_INTERVAL_MS : POLL_INTERVAL_MS;
+      await pause(intervalMs, AbortSignal.any([signal, this.#revoked.signal]));
     }
   }
 
@@ -177,6 +188,7 @@ export class Leadership {
   /** Never rejects. If the holder only falls silent, or the call fails, the lease expires after its TTL. */
   async #revokeAfterExit(address: Address, token: number, signal: AbortSignal): Promise<void> {
     if (!(await waitForExit(address, signal))) return;
+    this.#exited = { token, atMs: systemClock.now().monotonicMs };
     const { logger, store } = this.#options;
     logger.info({ address: formatAddress(address) }, 'the active services scheduler has exited; revoking its lease');
     await store.revokeLease(NAME, token).catch(() => undefined);

@@ -1,9 +1,11 @@
 /** How a services process competes for the lease, and how a standby finds the holder and notices its exit. */
 import { once } from 'node:events';
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
+import { setImmediate } from 'node:timers/promises';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { MesoError } from '../../../src/base/error.js';
 import type { Lease } from '../../../src/client/store.js';
+import type { Address } from '../../../src/net/address.js';
 import { Leadership } from '../../../src/services/shell/leadership.js';
 import { waitForExit } from '../../../src/services/shell/process-watch.js';
 import { silentLogger } from '../http/fixture.js';
@@ -119,6 +121,39 @@ it('a standby revokes the lease of a holder that has exited, and then tries to a
   connection.destroy();
   await retried.promise;
   expect(events).toEqual([['scheduler', 7], 'retry']);
+});
+
+it('a standby stops forwarding to a holder that has exited, and asks for its successor at once', async () => {
+  const { accept, address, server } = await listenAsHolder();
+  const over = new AbortController();
+  onTestFinished(() => over.abort());
+  const revoked = Promise.withResolvers<Address | undefined>();
+  const successor = await listenAsHolder();
+  let lease = { holder: 'm2', value: `127.0.0.1:${address.port}`, token: 7 };
+  const leadership: Leadership = new Leadership({
+    store: {
+      lease: () => new Promise(() => undefined),
+      readLease: async () => lease,
+      async revokeLease() {
+        lease = { holder: 'm3', value: `127.0.0.1:${successor.address.port}`, token: 8 };
+        revoked.resolve(leadership.holder);
+      },
+    },
+    holder: 'm1',
+    address: { host: 'm1', port: 8080 },
+    delayMs: 0,
+    logger: silentLogger,
+    signal: over.signal,
+    lead: () => Promise.resolve(),
+  });
+  void leadership.run();
+  const connection = await accept();
+  expect(leadership.holder).toEqual(address);
+  server.close();
+  connection.destroy();
+  expect(await revoked.promise).toBeUndefined();
+  await setImmediate();
+  expect(leadership.holder).toEqual(successor.address);
 });
 
 it('a process that closes idle connections has not exited', async () => {
