@@ -117,8 +117,16 @@ export class FrameworkConnection {
     return this.#listed;
   }
 
-  /** Fetches the masters' `--roles`. Call it before `run`. It retries, and rejects only if the signal aborts. */
-  async fetchRoles(): Promise<void> {
+  /**
+   * Fetches the masters' `--roles` and the authenticated principal. Call it before `run`. It retries, and rejects only
+   * if the signal aborts.
+   */
+  async prepare(): Promise<void> {
+    const isSecured = this.#options.client.access !== undefined;
+    [this.#principal] = await Promise.all([isSecured ? this.#whoAmI() : undefined, this.#fetchRoles()]);
+  }
+
+  async #fetchRoles(): Promise<void> {
     const { operator, signal } = this.#options;
     this.#listed = await this.#retryUntilSuccess(() => fetchRoleWhitelist(operator, signal));
   }
@@ -131,7 +139,6 @@ export class FrameworkConnection {
     const { logger, signal } = this.#options;
     this.#restoreCount = restoreCount;
     this.#id = id;
-    if (this.#options.client.access !== undefined) this.#principal = await this.#whoAmI();
     while (!signal.aborted) {
       try {
         await this.#follow(this.#open(this.#id ?? (await this.#newId())));
@@ -326,7 +333,7 @@ export class FrameworkConnection {
   /** Refetches `--roles` after connecting, because a restarted or new leader may have a different list. */
   async #followRoles(client: SchedulerClient): Promise<void> {
     const before = this.#listed;
-    await this.fetchRoles();
+    await this.#fetchRoles();
     const isAffected = this.#roles.some((role) => before?.has(role) !== this.#listed?.has(role));
     if (isAffected && client.isSubscribed) this.#sendRoles(client);
   }

@@ -1,8 +1,8 @@
 /**
  * Runs one term as the active scheduler: loads the store, drives the core and performs its effects.
  *
- * Startup order: read the store, load the core, fetch the allowed roles and the teams, start serving requests, subscribe to the
- * masters. The term ends if the lease is lost, the store or the masters reject this process, or the core throws.
+ * Startup order: read the store; load the core, and meanwhile fetch the allowed roles, the teams and the agents; start serving
+ * requests; subscribe to the masters. The term ends if the lease is lost, the store or the masters reject this process, or the core throws.
  * Pending requests then fail.
  */
 
@@ -15,7 +15,7 @@ import { pause } from '../../base/system/pause.js';
 import { removeListenerLimit } from '../../base/system/shared-signal.js';
 import { OperatorClient } from '../../client/operator-client.js';
 import type { SchedulerClientOptions } from '../../client/scheduler-client.js';
-import type { Lease } from '../../client/store.js';
+import type { Lease, StoreEntry } from '../../client/store.js';
 import { splitAddress } from '../../net/address.js';
 import type { Usage_Workload } from '../../wire/gen/mesoctl-usage.js';
 import { MIN_USAGE_INTERVAL_MS } from '../../wire/usage.js';
@@ -99,8 +99,9 @@ export async function runSchedulingTerm(
   failed.catch(() => undefined);
   const fail = (error: unknown) => over.abort(error);
 
-  const { entries, termStore } = await TermStore.open({ store, lease, clock, signal, onFailure: fail });
-  const records = new RecordCodec(() => termStore.space.isOverCapacity);
+  const records: RecordCodec = new RecordCodec(() => termStore.space.isOverCapacity);
+  const onRead = (entry: StoreEntry) => records.parseAhead(entry);
+  const { entries, termStore } = await TermStore.open({ store, lease, clock, signal, onRead, onFailure: fail });
   const { leftovers, records: stored } = await runIncrementally(records.decode(entries));
   signal.throwIfAborted();
   logger.info({ records: stored.length }, 'became the active services scheduler');
@@ -123,14 +124,17 @@ export async function runSchedulingTerm(
   const readRoutes = (): Iterable<readonly ServedRoute[]> => options.readRoutes?.(dispatcher) ?? [];
   const symptoms = new SymptomReporter({ ...machine, readLimits, readRoutes, operator, epoch, clock, logger, signal });
   const driverVolumes = new DriverVolumeGate(machine.view, operator);
-  const post = (event: ServicesEvent) => {
+  /** The events that wait for the core's records. Undefined once those are loaded. */
+  let earlyEvents: ServicesEvent[] | undefined = [];
+  const post = (event: ServicesEvent): void => {
     if (event.kind === 'connected') {
       scopes.resendAll();
       symptoms.resendAll();
       // Ignore a failure: the call is retried on the next connection, or the next change that adds a volume.
       driverVolumes.adoptStoredVolumes().catch(() => undefined);
     }
-    loop.post(event);
+    if (earlyEvents === undefined || event.kind === 'ingresses') loop.post(event);
+    else earlyEvents.push(event);
   };
   const framework = new FrameworkConnection({
     ...options,
@@ -221,23 +225,28 @@ export async function runSchedulingTerm(
     onFatal: fail,
   });
   try {
-    const { cluster_id: clusterId } = await operator.getInfo({ signal });
-    // The core needs the ingresses before it continues any rollout.
-    ingresses.publish();
-    // Yield between batches, so that lease renewal is not blocked.
-    for (const part of loadBatchesOf(stored, records.readInstances(), clusterId)) {
-      post(part);
-      await nextTurn();
-    }
-    signal.throwIfAborted();
-    if (leftovers.length > 0) writer.write(new Map(leftovers.map((key) => [key, undefined])), () => undefined);
     const hasTeams = deferred<void>();
     watchTeams(operator, signal, (teams) => {
       post({ kind: 'teams', teams });
       hasTeams.resolve();
     }).catch(fail);
-    await framework.fetchRoles();
-    await Promise.race([failed, hasTeams.promise.then(nextTurn)]);
+    const watchingAgents = agents.run().catch(fail);
+    const prepared = Promise.all([operator.getInfo({ signal }), framework.prepare(), hasTeams.promise]);
+    prepared.catch(fail);
+    // The core needs the ingresses before it continues any rollout.
+    ingresses.publish();
+    // Yield between batches, so that lease renewal is not blocked.
+    for (const batch of loadBatchesOf(stored, records.readInstances())) {
+      loop.post({ kind: 'loaded', records: batch, hasMore: true });
+      await nextTurn();
+    }
+    const [{ cluster_id: clusterId }] = await Promise.race([failed, prepared]);
+    loop.post({ kind: 'loaded', records: [], clusterId });
+    for (const event of earlyEvents) loop.post(event);
+    earlyEvents = undefined;
+    await loop.whenHandled();
+    signal.throwIfAborted();
+    if (leftovers.length > 0) writer.write(new Map(leftovers.map((key) => [key, undefined])), () => undefined);
     onReady(dispatcher);
     void archive.run();
     pollUsage(operator, signal, (workloads) => {
@@ -253,7 +262,7 @@ export async function runSchedulingTerm(
     await Promise.race([
       failed,
       agents.restoreCount.then((count) => framework.run(frameworkIdIn(stored), count)),
-      agents.run(),
+      watchingAgents,
       scopes.run(),
       symptoms.run(),
       clients.run(signal),
@@ -345,19 +354,17 @@ async function runIncrementally<T>(work: Iterator<undefined, T, undefined>): Pro
   }
 }
 
-/** Splits records into `loaded` events in dependency order: apps, histories, instances, then the rest. */
+/** Splits records into batches in dependency order: apps, histories, instances, then the rest. */
 function* loadBatchesOf(
   records: readonly StoredRecord[],
   instances: Iterable<StoredRecord>,
-  clusterId: string,
-): Generator<ServicesEvent, void> {
+): Generator<readonly StoredRecord[], void> {
   const of = (kind: StoredRecord['kind']) => records.filter((record) => record.kind === kind);
   const others = records.filter(({ kind }) => kind !== 'app' && kind !== 'versions');
   const batch: StoredRecord[] = [];
   for (const group of [of('app'), of('versions'), instances, others])
-    for (const record of group)
-      if (batch.push(record) === RECORDS_PER_BATCH) yield { kind: 'loaded', records: batch.splice(0), hasMore: true };
-  yield { kind: 'loaded', records: batch, clusterId };
+    for (const record of group) if (batch.push(record) === RECORDS_PER_BATCH) yield batch.splice(0);
+  yield batch;
 }
 
 function frameworkIdIn(records: readonly StoredRecord[]): string | undefined {

@@ -6,7 +6,14 @@ import type { Clock } from '../../base/clock.js';
 import { pause } from '../../base/system/pause.js';
 import type { Lease, Store, StoreEntry } from '../../client/store.js';
 import { type IdempotencyReceipt, IdempotencyReceipts } from '../store/receipts.js';
-import { INGRESSES_PREFIX, JOB_ARCHIVE_PREFIX, KNOWN_INGRESS_PREFIX, RECEIPT_PREFIX } from '../store/record-keys.js';
+import {
+  INGRESSES_PREFIX,
+  INSTANCES_PREFIX,
+  JOB_ARCHIVE_PREFIX,
+  KNOWN_INGRESS_PREFIX,
+  RECEIPT_PREFIX,
+  VERSIONS_PREFIX,
+} from '../store/record-keys.js';
 import { isStaged, planRecoveryWrites } from '../store/staged-steps.js';
 import { StoreUsageTracker } from '../store/store-space.js';
 import type { KeyChanges } from '../store/value-parts.js';
@@ -19,6 +26,8 @@ export interface TermStoreOptions {
   readonly clock: Clock;
   /** Aborted when the term ends. */
   readonly signal: AbortSignal;
+  /** Called with each entry as it arrives, while other pages are still being read. */
+  readonly onRead?: ((entry: StoreEntry) => void) | undefined;
   onFailure(error: unknown): void;
 }
 
@@ -29,6 +38,22 @@ export interface TermStoreOptions {
 const MAINTENANCE_MS = 5_000;
 /** Sorts after every key of the job archive, because job ids are ASCII. */
 const JOB_ARCHIVE_END = `${JOB_ARCHIVE_PREFIX}\u00ff`;
+/**
+ * The key ranges that a takeover reads concurrently, because each page waits for a leader that is busy with returning
+ * agents. Each has one of the kinds that fill a large store: apps, instances and histories. They omit the job archive.
+ */
+const KEY_RANGES: readonly KeyRange[] = [
+  { upTo: INSTANCES_PREFIX },
+  { after: INSTANCES_PREFIX, upTo: JOB_ARCHIVE_PREFIX },
+  { after: JOB_ARCHIVE_END, upTo: VERSIONS_PREFIX },
+  { after: VERSIONS_PREFIX },
+];
+
+/** The keys above `after`, up to and including `upTo`. */
+interface KeyRange {
+  readonly after?: string;
+  readonly upTo?: string;
+}
 
 export class TermStore {
   readonly writer: StoreWriter;
@@ -43,9 +68,9 @@ export class TermStore {
   static async open(
     options: TermStoreOptions,
   ): Promise<{ readonly termStore: TermStore; readonly entries: readonly StoreEntry[] }> {
-    const all = await readRecovered(options);
+    const [all, capacity] = await Promise.all([readRecovered(options), options.store.capacity()]);
     const termStore = new TermStore(options, all);
-    await termStore.#readCapacity();
+    termStore.space.capacity = capacity ?? termStore.space.capacity;
     return {
       termStore,
       entries: all.filter((entry) => entry.key !== WRITE_SEQUENCE_KEY && !isReceipt(entry) && !isOfIngresses(entry)),
@@ -115,12 +140,17 @@ async function readRecovered(options: TermStoreOptions): Promise<readonly StoreE
   return readAll(options);
 }
 
-/** Reads the keys after `after`, and skips those of the job archive. */
-async function readAll(options: TermStoreOptions, after?: string): Promise<readonly StoreEntry[]> {
+/** Returns the entries in key order. The ranges are consistent with each other, because only this term can write. */
+async function readAll(options: TermStoreOptions): Promise<readonly StoreEntry[]> {
+  return (await Promise.all(KEY_RANGES.map((range) => readRange(options, range)))).flat();
+}
+
+async function readRange(options: TermStoreOptions, { after, upTo }: KeyRange): Promise<readonly StoreEntry[]> {
   const entries: StoreEntry[] = [];
   for await (const entry of options.store.list('', after)) {
     options.signal.throwIfAborted();
-    if (entry.key.startsWith(JOB_ARCHIVE_PREFIX)) return [...entries, ...(await readAll(options, JOB_ARCHIVE_END))];
+    if (upTo !== undefined && entry.key > upTo) break;
+    options.onRead?.(entry);
     entries.push(entry);
   }
   return entries;

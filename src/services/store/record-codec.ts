@@ -16,17 +16,20 @@ import { findLastHealthyVersion } from '../records/app-versions.js';
 import type { ReleasePlan } from '../records/projects.js';
 import { outlivesApp } from '../records/reservations.js';
 import { archivedJobKeys, encodeArchivedJob } from './archived-jobs.js';
-import { decodeValue, encodeValue, MAX_VALUE_BYTES } from './codec.js';
+import { decodePartsRef, decodeValue, encodeValue, MAX_VALUE_BYTES } from './codec.js';
 import { FileContents } from './file-contents.js';
 import { InstanceJournal } from './instance-journal.js';
 import { InstancePages } from './instance-pages.js';
 import {
+  APP_PREFIX,
   deploymentOriginalsPageKey,
   FILE_CONTENT_PREFIX,
   FRAMEWORK_KEY,
+  INSTANCES_PREFIX,
   JOURNAL_PREFIX,
   recordStoreKey,
   USAGE_KEY,
+  VERSIONS_PREFIX,
 } from './record-keys.js';
 import { fromStoredRuns, type StoredRuns, toStoredRuns } from './stored-runs.js';
 import { type KeyChanges, type KeyValueEntry, LargeValueSplitter } from './value-parts.js';
@@ -80,6 +83,8 @@ export class RecordCodec {
   readonly #files = new FileContents();
   /** The stored original apps, by deployment id. */
   readonly #originals = new Map<string, Originals>();
+  /** The results of `parseAhead`, by stored value. */
+  readonly #parsed = new Map<Uint8Array, unknown>();
   readonly #isOverCapacity: () => boolean;
 
   constructor(isOverCapacity = () => false) {
@@ -123,6 +128,12 @@ export class RecordCodec {
     return this.#files.has(digest);
   }
 
+  /** Parses an app or a history for `decode`, which lets that work overlap with reading the rest of the store. */
+  parseAhead({ key, value }: KeyValueEntry): void {
+    if ((key.startsWith(APP_PREFIX) || key.startsWith(VERSIONS_PREFIX)) && decodePartsRef(value) === undefined)
+      this.#parsed.set(value, decodeValue(key, value));
+  }
+
   /**
    * Decodes the entire store. Call it once, before `encode`. It yields between slices, because a large store takes
    * seconds.
@@ -136,7 +147,7 @@ export class RecordCodec {
     const others: KeyValueEntry[] = [];
     let count = 0;
     for (const { key, value } of entries) {
-      if (key.startsWith('instances/')) this.#pages.load(key, value);
+      if (key.startsWith(INSTANCES_PREFIX)) this.#pages.load(key, value);
       else if (key.startsWith(FILE_CONTENT_PREFIX)) {
         if (++count % VALUES_PER_SLICE === 0) yield;
         this.#files.load(key, decodeValue(key, value) as string);
@@ -145,8 +156,9 @@ export class RecordCodec {
     for (const _ of this.journal.replay(journal)) if (++count % VALUES_PER_SLICE === 0) yield;
     for (const { key, value } of others) {
       if (key.startsWith(SECRET_CLAIM_PREFIX)) continue;
-      if (++count % VALUES_PER_SLICE === 0) yield;
-      const read = decodeValue(key, value);
+      const parsed = this.#parsed.get(value);
+      if (parsed === undefined && ++count % VALUES_PER_SLICE === 0) yield;
+      const read = parsed ?? decodeValue(key, value);
       if (key.startsWith('deployment/')) heads.push(read as DeploymentHead);
       else if (key.startsWith('reservation/')) records.push({ ...(read as StoredReservation), kind: 'reservation' });
       else if (key.startsWith('original/')) {
@@ -158,6 +170,7 @@ export class RecordCodec {
       } else if (key.startsWith('runs/')) records.push(this.#files.attach(key, fromStoredRuns(read as StoredRuns)));
       else records.push(this.#files.attach(key, read as StoredRecord));
     }
+    this.#parsed.clear();
     for (const head of heads) {
       const original = originals.get(head.id)?.apps ?? {};
       originals.delete(head.id);

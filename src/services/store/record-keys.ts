@@ -3,6 +3,9 @@ import { createHash } from 'node:crypto';
 import type { StoredRecordId } from '../core/protocol/protocol.js';
 
 export const FRAMEWORK_KEY = 'framework';
+export const APP_PREFIX = 'app/';
+export const INSTANCES_PREFIX = 'instances/';
+export const VERSIONS_PREFIX = 'versions/';
 /**
  * Prefixes of keys that are not core records. They are under `part/` because earlier releases delete unreferenced parts
  * but fail on any other unknown key. Real value parts are numbered from 0.
@@ -40,7 +43,7 @@ export function recordStoreKey(name: Exclude<StoredRecordId, { readonly kind: 'i
 }
 
 export function instancePageKey(appId: string, page: number): string {
-  return `instances/${idIn(appId)}/${page}`;
+  return `${INSTANCES_PREFIX}${idIn(appId)}/${page}`;
 }
 
 export function deploymentOriginalsPageKey(deploymentId: string, page: number): string {

@@ -33,7 +33,7 @@ it('does the same work for a takeover and for the lists, however many jobs are a
     return { takeoverReads, sizes, accesses: accesses.flatMap(({ mock }) => mock.calls) };
   };
   const few = await measure(100);
-  expect(few).toMatchObject({ takeoverReads: 21, accesses: [] });
+  expect(few).toMatchObject({ takeoverReads: 22, accesses: [] });
   expect(await measure(3_000)).toEqual(few);
 });
 

@@ -1,5 +1,6 @@
 /** Runs the real port, term and core on a store in memory. */
 
+import type { ServerResponse } from 'node:http';
 import { onTestFinished } from 'vitest';
 import { assertPresent } from '../../../src/base/assert.js';
 import { systemClock } from '../../../src/base/system/clock.js';
@@ -22,9 +23,21 @@ const INFO = encodeProtobuf(Response, {
 const MEMBERS = encodeProtobuf(Response, { type: 'MEMBERS', members: { term: 1, commit_index: 1, last_index: 1 } });
 const EMPTY_SNAPSHOT = encodeRecord(encodeProtobuf(Event, { type: 'SNAPSHOT_END', time: 0 }));
 
+interface MasterOptions {
+  readonly knowsTeams?: boolean;
+  /** Runs before the master's own response, which it can delay or replace. */
+  readonly intercept?: (call: Partial<Call>, response: ServerResponse) => Promise<void> | undefined;
+}
+
 /** Starts a scheduler whose masters list no roles or teams and accept no framework, so it never launches a task. */
-export async function startScheduler(store: MemoryStore, accessControl?: AccessControl, { knowsTeams = true } = {}) {
-  const master = await FakeMaster.start(({ call, path }, response) => {
+export async function startScheduler(
+  store: MemoryStore,
+  accessControl?: AccessControl,
+  { intercept, knowsTeams = true }: MasterOptions = {},
+) {
+  const master = await FakeMaster.start(async ({ call, path }, response) => {
+    await intercept?.(call as Partial<Call>, response);
+    if (response.headersSent) return;
     if (call.type === 'MEMBERS') response.writeHead(200, { 'content-type': 'application/x-protobuf' }).end(MEMBERS);
     else if (call.type === 'GET_INFO') response.end(INFO);
     else if (!(call as Partial<Call>).subscribe?.kinds?.includes('TEAMS'))

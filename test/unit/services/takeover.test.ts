@@ -2,6 +2,9 @@
 import { randomBytes } from 'node:crypto';
 import { describe, expect, test } from 'vitest';
 import { ServicesClient } from '../../../src/services/api/services-client.js';
+import { encodeProtobuf } from '../../../src/wire/codec.js';
+import { Event } from '../../../src/wire/gen/mesoctl-api.js';
+import { encodeRecord } from '../../../src/wire/recordio.js';
 import { until } from '../http/fixture.js';
 import { MemoryStore } from './memory-store.js';
 import { startScheduler } from './real-scheduler.js';
@@ -197,4 +200,23 @@ describe('a small store', () => {
 test('begins a term under a master of a release without teams', async () => {
   const { services } = await startScheduler(new MemoryStore(), undefined, { knowsTeams: false });
   expect(services.view.teams.size).toBe(0);
+});
+
+test('follows the agents while it loads, and passes them to the core afterwards', async () => {
+  const events: readonly Event[] = [
+    { type: 'SUBSCRIBED', time: 0 },
+    { type: 'SNAPSHOT_END', time: 0 },
+  ];
+  const hasSentAgents = Promise.withResolvers<void>();
+  const { services } = await startScheduler(new MemoryStore(), undefined, {
+    intercept({ subscribe, type }, response) {
+      if (subscribe?.kinds?.includes('AGENTS'))
+        response.write(Buffer.concat(events.map((event) => encodeRecord(encodeProtobuf(Event, event)))), () =>
+          hasSentAgents.resolve(),
+        );
+      // The load ends only with this response.
+      return type === 'GET_INFO' ? hasSentAgents.promise : undefined;
+    },
+  });
+  await until('the core has the agents', () => services.view.hasAgentList);
 });

@@ -1,18 +1,20 @@
 /** Steps that need several writes, receipts, and the space of the store. */
 import { randomBytes } from 'node:crypto';
-import { describe, expect, test } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
 import { systemClock } from '../../../src/base/system/clock.js';
-import { TermStore } from '../../../src/services/shell/term-store.js';
+import { TermStore, type TermStoreOptions } from '../../../src/services/shell/term-store.js';
 import { IdempotencyReceipts } from '../../../src/services/store/receipts.js';
-import { RecordCodec } from '../../../src/services/store/record-codec.js';
+import { type RecordChange, RecordCodec } from '../../../src/services/store/record-codec.js';
 import { StoreUsageTracker } from '../../../src/services/store/store-space.js';
 import type { KeyChanges } from '../../../src/services/store/value-parts.js';
+import { appSpec } from '../../sim/services/specs.js';
 import { until } from '../http/fixture.js';
 import { MemoryStore, newLease } from './memory-store.js';
 
-function open(store: MemoryStore) {
+function open(store: MemoryStore, onRead?: TermStoreOptions['onRead']) {
   const onFailure = (error: unknown) => expect.unreachable(String(error));
-  return TermStore.open({ store, lease: newLease(), clock: systemClock, signal: newLease().lost, onFailure });
+  const lease = newLease();
+  return TermStore.open({ store, lease, clock: systemClock, signal: lease.lost, onRead, onFailure });
 }
 
 /** Resolves to false if the store stops answering first. */
@@ -48,6 +50,32 @@ function decodeAsBefore(store: MemoryStore) {
     if (done === true) return value;
   }
 }
+
+describe('a takeover', () => {
+  test('reads apps, instances and histories concurrently, and gets each key once', async () => {
+    const store = new MemoryStore();
+    const keys = ['app/a', 'instances/', 'instances/a/0', 'part/-4/usage', 'run/a/1', 'versions/', 'versions/é'];
+    const value = Buffer.from('x');
+    await store.write([...keys, 'part/-10/archived/0'].map((key) => ({ key, value })));
+    const list = vi.spyOn(store, 'list');
+    const opening = open(store);
+    expect(list).toHaveBeenCalledTimes(4);
+    expect((await opening).entries.map(({ key }) => key)).toEqual(keys);
+  });
+
+  test('parses an app when it arrives, and not again', async () => {
+    const store = new MemoryStore();
+    const small = { kind: 'app', app: { spec: appSpec('/small') } };
+    const large = { kind: 'app', app: { spec: appSpec('/large', { cmd: randomBytes(300_000).toString('base64') }) } };
+    const changes = [large, small].map((record) => ({ type: 'persist', kind: 'put', record }) as RecordChange);
+    await write(store, new RecordCodec().encode(changes));
+    const records = new RecordCodec();
+    const { entries } = await open(store, (entry) => records.parseAhead(entry));
+    // A second parse would fail.
+    store.entries.get('app/small')?.value.fill(0);
+    expect(records.decode(entries).next().value?.records).toEqual([large, small]);
+  });
+});
 
 describe('a step that needs several writes', () => {
   const records = new RecordCodec();
