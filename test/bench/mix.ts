@@ -25,6 +25,7 @@ import { getErrorMessage } from '../../src/base/error.js';
 import { seededRandom } from '../../src/base/random.js';
 import { sumScalar } from '../../src/wire/usage.js';
 import { binPathOf, parseCount } from './compare.js';
+import { recordFigures } from './figures.js';
 import { BenchCluster, PROCESSES } from './many-instances/cluster.js';
 import { HealthResponder } from './mix/health-responder.js';
 import { domainOf, MEAN_CPUS, machineOf } from './mix/machines.js';
@@ -135,6 +136,7 @@ function printFigures(name: Phase, from: ReturnType<typeof measure>): void {
       `${to.competitor - from.competitor} more by the competitor; ${to.probes - from.probes} HTTP checks`,
   );
   console.log(`  ${running.length} tasks use ${((100 * cpus) / (agents * MEAN_CPUS)).toFixed(0)}% of the CPUs`);
+  if (name === 'fill') recordFigures({ 'Running tasks': running.length, 'Tasks started per second': starts / elapsed });
   const short = [...counts.wanted].filter(([app, wanted]) => counts.runningOf(app) < wanted);
   const examples = short.slice(0, 5).map(([app, wanted]) => `${app} has ${counts.runningOf(app)} of ${wanted}`);
   if (short.length > 0) console.log(`  ${short.length} apps lack instances: ${examples.join(', ')}`);
@@ -145,6 +147,11 @@ function printFigures(name: Phase, from: ReturnType<typeof measure>): void {
     console.log(
       `  ${kind}: ${perStart}${((100 * used) / elapsed).toFixed(0)}% of a core, ${rssMb.toFixed(0)} MB resident, peak ${peakMb.toFixed(0)}`,
     );
+    if (name === 'fill' && kind !== 'emulator')
+      recordFigures({
+        [`CPU time of the ${kind}s for each start, µs`]: (1e6 * used) / starts,
+        [`Peak memory of a ${kind} during those starts, MiB`]: peakMb,
+      });
   }
   printSamples('  scheduler steps', to.steps.slice(from.steps.length), 'ms');
 }

@@ -4,6 +4,7 @@ import { assertPresent } from '../../../src/base/assert.js';
 import type { EmulatedTask } from '../../../src/daemon/emulator/emulated-agent.js';
 import { countRegistered } from '../../../src/daemon/emulator/emulated-agents.js';
 import { timed } from '../compare.js';
+import { recordFigures } from '../figures.js';
 import type { BenchCluster } from '../many-instances/cluster.js';
 import { printSamples } from '../report.js';
 import { runCompetitor } from './competitor.js';
@@ -16,7 +17,8 @@ const SMALL_APP = { instances: 3, everyMs: 300 };
 const ROLLOUT_EVERY_MS = 1000;
 
 const sum = (numbers: Iterable<number>) => [...numbers].reduce((total, one) => total + one, 0);
-const since = (startMs: number) => `${((performance.now() - startMs) / 1000).toFixed(1)} s`;
+const secondsSince = (startMs: number) => (performance.now() - startMs) / 1000;
+const since = (startMs: number) => `${secondsSince(startMs).toFixed(1)} s`;
 
 export class MixPhases {
   readonly #apps: ReturnType<typeof generateApps>;
@@ -90,7 +92,10 @@ export class MixPhases {
       await this.#apply([{ ...app, cmd: 'serve again', labels: { updated: 'true' } }]);
       await this.#waitUntilUpdated([app.name]);
     };
-    await Promise.all([this.#repeat('rollout', seconds, ROLLOUT_EVERY_MS, rollOut), this.#timeSmallApps(seconds)]);
+    await Promise.all([
+      this.#repeat('rollout of an app', seconds, ROLLOUT_EVERY_MS, rollOut),
+      this.#timeSmallApps(seconds),
+    ]);
   }
 
   async rack(): Promise<void> {
@@ -120,6 +125,9 @@ export class MixPhases {
     console.log(
       `  ${movable.length} instances are replaced ${since(lastMs)} after the last declaration; ${owners.length - movable.length} cannot move`,
     );
+    recordFigures({
+      "Time to replace a rack's tasks, after its last agent is marked as lost, s": secondsSince(lastMs),
+    });
   }
 
   async overload(seconds: number): Promise<void> {
@@ -146,8 +154,12 @@ export class MixPhases {
     try {
       await this.#startSmallApp();
       console.log(`  a new app runs ${since(startMs)} after SIGKILL of the leader and the active scheduler`);
+      recordFigures({
+        'After `kill -9` of the leader and the scheduler: time until a new app runs, s': secondsSince(startMs),
+      });
       await cluster.waitFor('agents', registeredAgents, () => countRegistered(cluster.agents.registered, formerId));
       console.log(`  all agents are registered after ${since(startMs)}`);
+      recordFigures({ 'After that `kill -9`: time until all agents are back, s': secondsSince(startMs) });
       // A wrong kill or launch would follow the reconciliation, whose first retries come within 15 s.
       await this.#sleep(15_000);
       await cluster.waitFor(
@@ -169,6 +181,7 @@ export class MixPhases {
       for (const { id, state } of [...lost.slice(0, 5), ...counts.surplus.slice(0, 5)])
         console.log(`    ${id}: ${state}`);
       faults = lost.length + counts.surplus.length;
+      recordFigures({ 'After that `kill -9`: tasks that were lost or ran twice': faults });
     }
     if (faults > 0) throw new Error('tasks were lost or doubled');
   }
@@ -224,7 +237,10 @@ export class MixPhases {
       results.map((one) => (one.status === 'fulfilled' ? one.value : Number.POSITIVE_INFINITY)),
       'ms',
     );
-    for (const one of results) if (one.status === 'rejected') throw one.reason;
+    for (const one of results) {
+      if (one.status === 'rejected') throw one.reason;
+      recordFigures({ [`Time for the ${what}, ms`]: one.value });
+    }
   }
 
   async #inBatches(send: (apps: AppDocument[]) => Promise<unknown>): Promise<void> {
