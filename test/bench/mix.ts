@@ -123,6 +123,7 @@ const measure = () => ({
   ...counts.started,
   probes: responder.probes,
   steps: cluster.stepTimes(),
+  threads: cluster.masterThreads(),
 });
 
 function printFigures(name: Phase, from: ReturnType<typeof measure>): void {
@@ -152,6 +153,12 @@ function printFigures(name: Phase, from: ReturnType<typeof measure>): void {
         [`CPU time of the ${kind}s for each start, µs`]: (1e6 * used) / starts,
         [`Peak memory of a ${kind} during those starts, MiB`]: peakMb,
       });
+  }
+  for (const [master, threads] of name === 'fill' ? to.threads : []) {
+    const perStart = [...threads]
+      .map(([thread, ms]) => [thread, (1000 * (ms - (from.threads.get(master)?.get(thread) ?? 0))) / starts] as const)
+      .filter(([, us]) => us >= 1);
+    console.log(`  threads of ${master}, in µs: ${perStart.map(([one, us]) => `${one} ${us.toFixed(0)}`).join(', ')}`);
   }
   printSamples('  scheduler steps', to.steps.slice(from.steps.length), 'ms');
 }

@@ -18,7 +18,7 @@ import {
 import { servicesPid } from '../../e2e/services-fixture.js';
 import { isAlive, StartedProcess, sweep, until } from '../../harness/process.mjs';
 import { scalar } from '../emulator.js';
-import { type Usage, usageOf } from '../process-usage.js';
+import { cpuMsByThread, type Usage, usageOf } from '../process-usage.js';
 import { type BenchMaster, BenchMasters, DEFAULT_ENVIRONMENT, type MastersOptions } from './masters.js';
 
 export const PROCESSES = ['scheduler', 'master', 'emulator'] as const;
@@ -131,6 +131,15 @@ export class BenchCluster {
   sample(): Sample {
     const [scheduler, master, emulator] = [this.#read('scheduler'), this.#read('master'), this.#read('emulator')];
     return { seconds: performance.now() / 1000, scheduler, master, emulator };
+  }
+
+  /** Returns the CPU time of each running master in ms, by master and thread name. */
+  masterThreads(): Map<string, Map<string, number>> {
+    return new Map(
+      this.masters.running.flatMap(({ name, process }) =>
+        process?.pid === undefined ? [] : [[name, cpuMsByThread(process.pid)] as const],
+      ),
+    );
   }
 
   killScheduler(): void {

@@ -150,6 +150,7 @@ export class MixPhases {
     counts.surplus.length = 0;
     const startMs = performance.now();
     await cluster.replaceMaster();
+    void this.#printReturningAgents(registeredAgents, formerId, startMs);
     let faults = 0;
     try {
       await this.#startSmallApp();
@@ -162,6 +163,7 @@ export class MixPhases {
       recordFigures({ 'After that `kill -9`: time until all agents are back, s': secondsSince(startMs) });
       // A wrong kill or launch would follow the reconciliation, whose first retries come within 15 s.
       await this.#sleep(15_000);
+      console.log(`  the new leader counts ${await cluster.metric('slave_reregistrations')} re-registrations`);
       await cluster.waitFor(
         'apps that scheduler and agents count alike',
         counts.wanted.size,
@@ -184,6 +186,16 @@ export class MixPhases {
       recordFigures({ 'After that `kill -9`: tasks that were lost or ran twice': faults });
     }
     if (faults > 0) throw new Error('tasks were lost or doubled');
+  }
+
+  /** Distinguishes a slow leader from a few agents that wait before they reconnect. It stops when the phase is aborted. */
+  async #printReturningAgents(total: number, formerId: string | undefined, startMs: number): Promise<void> {
+    const { agents, options } = this.cluster;
+    const { signal } = options;
+    for (const percent of [1, 50, 90]) {
+      while (!signal.aborted && 100 * countRegistered(agents.registered, formerId) < percent * total) await sleep(100);
+      if (!signal.aborted) console.log(`  ${percent}% of the agents are back after ${since(startMs)}`);
+    }
   }
 
   #waitUntilUpdated(apps: readonly string[]): Promise<void> {
