@@ -19,20 +19,24 @@ beforeAll(() => {
 });
 afterAll(() => rmSync(home, { recursive: true }));
 
-/** Prints which built-in modules were loaded, and for each file whether V8 took its code from a cache. */
+/** Prints which built-in modules were loaded, and for each file its source's size and whether V8 took its code from a cache. */
 const PROBE = `
-  const { Script } = require('node:vm');
+  const vm = require('node:vm');
+  const { Script } = vm;
   const { runInThisContext } = Script.prototype;
   const isCached = [];
+  const sizes = [];
+  vm.Script = new Proxy(Script, { construct: (_, args) => (sizes.push(args[0].length), new Script(...args)) });
   Script.prototype.runInThisContext = function () {
     isCached.push(this.cachedDataRejected === false);
     return runInThisContext.call(this);
   };
-  process.on('exit', () => console.error('\\n' + JSON.stringify({ isCached, builtins: process.moduleLoadList })));`;
+  process.on('exit', () => console.error('\\n' + JSON.stringify({ isCached, sizes, builtins: process.moduleLoadList })));`;
 
 interface Start {
   readonly stdout: string;
   readonly isCached: ReadonlySet<boolean>;
+  readonly sizes: readonly number[];
   readonly builtins: readonly string[];
 }
 
@@ -43,8 +47,8 @@ function runNode(args: readonly string[]): Start {
     encoding: 'utf8',
     env: { HOME: home },
   });
-  const { builtins, isCached } = JSON.parse(stderr.trimEnd().split('\n').at(-1) ?? '');
-  return { stdout, isCached: new Set(isCached), builtins };
+  const { builtins, isCached, sizes } = JSON.parse(stderr.trimEnd().split('\n').at(-1) ?? '');
+  return { stdout, isCached: new Set(isCached), sizes, builtins };
 }
 
 const start = (...args: readonly string[]) => runNode([join(home, 'bin/run.js'), ...args]);
@@ -61,6 +65,16 @@ it('the first run of a command writes the code cache that the second uses, witho
     for (const unused of ['tls', 'crypto', 'readline', 'child_process'])
       expect(builtins).not.toContain(`NativeModule ${unused}`);
   }
+});
+
+// One careless import can add hundreds of kilobytes, such as the validators of all calls with their regular expression engine.
+it.each(['app', 'task', 'agent', 'job', 'project', 'problem'])('%s list loads at most 1.6 MB of code', async (noun) => {
+  const [port] = await freePorts(1);
+  const { builtins, sizes } = start(noun, 'list', '--master', `127.0.0.1:${port}`, '--timeout', '100ms');
+  const total = sizes.reduce((sum, size) => sum + size, 0);
+  expect(builtins).toContain('NativeModule http');
+  expect(total).toBeGreaterThan(500_000);
+  expect(total).toBeLessThan(1_600_000);
 });
 
 it('a worker thread and the services process use the code cache of their first start, whatever their heap limits', () => {

@@ -20,7 +20,7 @@ export default class ProjectHistory extends BaseCommand {
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(ProjectHistory);
-    const { listReleases } = await import('../../cli/workloads/project/show-project.js');
+    const { listReleases } = await import('../../cli/workloads/project/list-projects.js');
     await listReleases(args.project, flags);
   }
 }

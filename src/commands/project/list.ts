@@ -20,7 +20,7 @@ export default class ProjectList extends BaseCommand {
 
   async run(): Promise<void> {
     const { flags } = await this.parse(ProjectList);
-    const { listProjects } = await import('../../cli/workloads/project/show-project.js');
+    const { listProjects } = await import('../../cli/workloads/project/list-projects.js');
     await listProjects(flags);
   }
 }

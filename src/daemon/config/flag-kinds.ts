@@ -8,7 +8,7 @@ import { isIpAddress } from '../../net/ip.js';
 import type { NamedAddress } from '../../raft/node/settings.js';
 import * as mesos from '../../wire/gen/mesos.js';
 import { decodeJsonValue, tryParseHandwrittenJson } from '../../wire/json/json.js';
-import { RAFT_MEMBER_NAME_PATTERN } from '../../wire/validation/extension-call.js';
+import { RAFT_MEMBER_NAME_PATTERN } from '../../wire/validation/extension-limits.js';
 
 export type { NamedAddress };
 

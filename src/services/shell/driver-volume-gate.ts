@@ -5,7 +5,7 @@
 import { getErrorMessage, isUnknownCall, MesoError } from '../../base/error.js';
 import type { OperatorClient } from '../../client/operator-client.js';
 import type * as api from '../../wire/gen/mesoctl-api.js';
-import { MAX_OWNED_DRIVER_VOLUMES } from '../../wire/validation/extension-call.js';
+import { MAX_OWNED_DRIVER_VOLUMES } from '../../wire/validation/extension-limits.js';
 import type { ServicesView } from '../core/model/view.js';
 import type { ServicesChange } from '../core/protocol/protocol.js';
 import type { AppSpec } from '../spec/app-spec.js';

@@ -16,6 +16,13 @@ import {
   withCallErrorPrefix,
 } from './call-shape.js';
 import { validateClaimCall } from './claim-call.js';
+import {
+  MAX_LIST_LIMIT,
+  MAX_OWNED_DRIVER_VOLUMES,
+  MAX_PREFERRED_AGENTS,
+  MAX_SILENCE_SECONDS,
+  RAFT_MEMBER_NAME_PATTERN,
+} from './extension-limits.js';
 import { validateMasterCall } from './master-call.js';
 import { validateOfferConstraints } from './offer-constraints.js';
 import { DEFAULT_ROLE, validateRole } from './roles.js';
@@ -26,21 +33,15 @@ import { validateKillPolicy } from './task.js';
 import { validateTeam } from './team-call.js';
 
 const RECEIVER_FORMATS: readonly string[] = ['slack', 'ntfy', 'alertmanager', 'heartbeat', 'alertmanager-heartbeat'];
-export const MAX_SILENCE_SECONDS = 7 * 86_400;
 const MAX_SILENCE_CHARS = 255;
 const MAX_HISTORY_ITEMS = 1_000;
 
 export const MAX_ENTITY_REFERENCE_CHARS = 512;
 export const MAX_FIND_LIMIT = 100;
-export const MAX_LIST_LIMIT = 1000;
 const MAX_LIST_FILTER_CHARS = 512;
 export const MAX_WHY_FINDINGS = 1000;
-export const MAX_OWNED_DRIVER_VOLUMES = 1000;
-export const MAX_PREFERRED_AGENTS = 100;
 /** Sanity limit for resource amounts, far above any real machine. */
 const MAX_AMOUNT = 1e12;
-/** Matches valid Raft member names. */
-export const RAFT_MEMBER_NAME_PATTERN = /^[A-Za-z0-9][A-Za-z0-9._-]{0,62}$/;
 
 /** WHY and SUBSCRIBE need no payload, and then cover the whole cluster. */
 const PAYLOADS: PayloadFieldByCallType<api.Call_Type, api.Call> = {

@@ -18,7 +18,7 @@ import {
 import { servicesMarkerPath, writeServicesMarker } from '../../../daemon/master/services-choice.js';
 import { chownToWorkDirOwner } from '../../../daemon/master/work-dir-owner.js';
 import { formatAddress, parseAddress } from '../../../net/address.js';
-import { RAFT_MEMBER_NAME_PATTERN } from '../../../wire/validation/extension-call.js';
+import { RAFT_MEMBER_NAME_PATTERN } from '../../../wire/validation/extension-limits.js';
 import { confirmByName, type NameConfirmationOptions } from '../../shared/input/confirm.js';
 import type { Console } from '../../shared/output/console.js';
 import type { MembershipChangeOptions } from './change-members.js';

@@ -7,7 +7,7 @@ import { fetchNotificationSettings, setSilence } from '../../../views/operations
 import { NON_DESTRUCTIVE } from '../../../views/operations/deleted-names.js';
 import { fetchProject } from '../../../views/operations/projects/session.js';
 import { resolveApp } from '../../../views/operations/resolve-app.js';
-import { MAX_SILENCE_SECONDS } from '../../../wire/validation/extension-call.js';
+import { MAX_SILENCE_SECONDS } from '../../../wire/validation/extension-limits.js';
 import { parseDurationFlag } from '../../shared/args/client-flags.js';
 import { type AccountSession, toAccessSession } from '../../shared/sessions/account-calls.js';
 import {

@@ -4,7 +4,7 @@ import type { RowByTable, TableName } from '../../../views/fields/rows.js';
 import type { ClusterModel, SortedView } from '../../../views/model/cluster-model.js';
 import { createClusterModel } from '../../../views/model/stream-model.js';
 import type * as api from '../../../wire/gen/mesoctl-api.js';
-import { MAX_LIST_LIMIT } from '../../../wire/validation/extension-call.js';
+import { MAX_LIST_LIMIT } from '../../../wire/validation/extension-limits.js';
 import type { EntityType } from '../sessions/entity-types.js';
 import { loadModel } from '../sessions/load-model.js';
 import { type ClusterSession, withinTimeout } from '../sessions/session.js';

@@ -1,4 +1,4 @@
-/** Implements `project list`, `show` and `history`, and `why project`. */
+/** Implements `project show` and `why project`. */
 
 import { getErrorMessage } from '../../../base/error.js';
 import { withJobName } from '../../../base/text/format.js';
@@ -18,10 +18,8 @@ import {
   selectProblems,
 } from '../../../views/explain/listed-problems.js';
 import { projectDetails } from '../../../views/fields/details/project.js';
-import { projectRow, releaseRow, releaseVerdictOf } from '../../../views/fields/services/project-rows.js';
-import { PROJECT_COLUMNS, RELEASE_COLUMNS } from '../../../views/fields/services/service-fields.js';
-import { fetchProject, throwProjectNotFound } from '../../../views/operations/projects/session.js';
-import { printList, type ServicesListFlags } from '../../shared/list/print-services-list.js';
+import { releaseVerdictOf } from '../../../views/fields/services/project-rows.js';
+import { fetchProject } from '../../../views/operations/projects/session.js';
 import { printExplanation } from '../../shared/logs/print-explanation.js';
 import { formatDetails } from '../../shared/output/format-details.js';
 import { formatJsonOrYaml, resolveOutputFormat } from '../../shared/output/output-format.js';
@@ -34,35 +32,6 @@ import {
 } from '../../shared/sessions/why-request.js';
 import { suggestionsOf } from '../../shared/waiting/wait-reports.js';
 import type { AppShowFlags } from '../app/show-app.js';
-
-/** List settings shared by projects and releases. `--json` prints the resources of the API unchanged. */
-const ROW_PARTS = {
-  nameOf: ({ key }: { readonly key: string }) => key,
-  recordOf: ({ record }: { readonly record: object }) => record,
-  empty: { text: 'No projects yet.', hint: 'Try: mesoctl project deploy -f compose.yaml' },
-};
-
-export function listProjects(flags: ServicesListFlags): Promise<void> {
-  const fetchRows = async (session: ServicesSession) =>
-    (await send(session, (signal) => session.services.native.projects(signal)))
-      .map((record) => ({ ...projectRow(record), record }))
-      .sort((a, b) => a.rank - b.rank);
-  return printList<Awaited<ReturnType<typeof fetchRows>>[number]>(
-    { columns: PROJECT_COLUMNS, fetchRows, ...ROW_PARTS, explain: 'mesoctl why project' },
-    flags,
-  );
-}
-
-export function listReleases(name: string, flags: ServicesListFlags): Promise<void> {
-  const fetchRows = async (session: ServicesSession) =>
-    (
-      (await send(session, (signal) => session.services.native.releases(name, signal))) ?? throwProjectNotFound(name)
-    ).map((record) => ({ ...releaseRow(record, !session.console.isTerminal), record }));
-  return printList<Awaited<ReturnType<typeof fetchRows>>[number]>(
-    { columns: RELEASE_COLUMNS, fetchRows, ...ROW_PARTS },
-    flags,
-  );
-}
 
 export function showProject(name: string, flags: AppShowFlags & { readonly definition?: boolean }): Promise<void> {
   const format = resolveOutputFormat(flags);

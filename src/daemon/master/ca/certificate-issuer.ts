@@ -19,7 +19,7 @@ import { isClusterServerName, isHostnameOrIp } from '../../../security/certifica
 import { unverifiedNodeName, verifyNode } from '../../../security/certificates/verify-node.js';
 import type { NodeRole, NodeRoleAndId } from '../../../security/identity.js';
 import type { JoinAnswer, JoinRequest, NodeRecord } from '../../../wire/gen/mesoctl-security.js';
-import { RAFT_MEMBER_NAME_PATTERN } from '../../../wire/validation/extension-call.js';
+import { RAFT_MEMBER_NAME_PATTERN } from '../../../wire/validation/extension-limits.js';
 import type { MasterKeys } from '../../auth/nodes/master-keys.js';
 import type { Accounts } from '../accounts/accounts.js';
 import type { RecordStore, RecordValue } from '../registry/record-store.js';

@@ -8,7 +8,7 @@ import { architectureOf } from '../../../wire/agent-features.js';
 import { isClusterImage } from '../../../wire/cluster-images.js';
 import type { ResolvedImage } from '../../../wire/gen/mesoctl-images.js';
 import { runsNatively } from '../../../wire/image-platform.js';
-import { MAX_PREFERRED_AGENTS } from '../../../wire/validation/extension-call.js';
+import { MAX_PREFERRED_AGENTS } from '../../../wire/validation/extension-limits.js';
 import type { PlanRequest } from '../../api/changes.js';
 import { invalidFieldsError } from '../../api/invalid-fields.js';
 import { shortDigest } from '../../api/messages/image-messages.js';
