@@ -8,7 +8,7 @@ import { seededRandom } from '../../../src/base/random.js';
 import { minReadyInstances } from '../../../src/services/core/decisions/phases.js';
 import type { ServicesChange, ServicesEffect } from '../../../src/services/core/protocol/protocol.js';
 import { isPodTerminating } from '../../../src/services/core/status/pod-status.js';
-import { parseTaskId } from '../../../src/services/records/instance-id.js';
+import { appIdFromInstanceId, parseTaskId } from '../../../src/services/records/instance-id.js';
 import type { Instance } from '../../../src/services/records/instances.js';
 import { liveTaskIds } from '../../../src/services/records/instances.js';
 import type { AppSpec } from '../../../src/services/spec/app-spec.js';
@@ -38,6 +38,8 @@ export class Chaos {
   #hasFaults = true;
   /** True if a user has just requested a kill, which may take an app below its minimum capacity. */
   #isAsked = false;
+  /** The instances whose failed check the next step receives. A stopped instance no longer shows its health. */
+  readonly #failing = new Set<string>();
 
   constructor({ hasPods = false, seed, world }: ChaosOptions) {
     this.#hasPods = hasPods;
@@ -115,9 +117,11 @@ export class Chaos {
 
   #probe(task: FakeTask, isGood: boolean): void {
     const { container, incarnation = 0, instanceId = '' } = parseTaskId(task.id) ?? {};
-    if (container === undefined)
+    if (container === undefined) {
+      if (!isGood && this.#world.core.view.apps.get(appIdFromInstanceId(instanceId) ?? '')?.spec.healthChecks.length)
+        this.#failing.add(instanceId);
       this.#world.post({ kind: 'probed', results: [{ instanceId, incarnation, check: 0, isGood }] });
-    else if (task.state === 'TASK_RUNNING' && task.healthy !== isGood)
+    } else if (task.state === 'TASK_RUNNING' && task.healthy !== isGood)
       this.#world.cluster.update(task.id, 'TASK_RUNNING', { healthy: isGood });
   }
 
@@ -220,13 +224,15 @@ export class Chaos {
     const readyBefore = new Map(APPS.map((id) => [id, this.#readyOf(id)]));
     step();
     const isAsked = this.#isAsked;
+    const failing = new Set(this.#failing);
     this.#isAsked = false;
+    this.#failing.clear();
     if (isAsked) return;
     for (const [id, before] of readyBefore) {
       const app = this.#world.core.view.apps.get(id);
       if (app === undefined || app.isDeleting) continue;
       const instances = this.#world.core.view.instancesOf(id);
-      const ended = [...before].filter((instance) => isEndedWhileWell(instances.get(instance)));
+      const ended = [...before.difference(failing)].filter((instance) => isEndedWhileWell(instances.get(instance)));
       if (ended.length > 0 && this.#readyOf(id).size < minReadyInstances(app.spec))
         throw new Violation(`${id}: ${ended.length} are ended and only ${this.#readyOf(id).size} are left ready`);
     }
