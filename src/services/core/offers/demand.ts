@@ -10,8 +10,10 @@ import { pinnedProfileOf, resourceProfileOf } from '../../placement/resource-pro
 import { findDelegableCheck } from '../../placement/task/check-targets.js';
 import { formatInstanceId } from '../../records/instance-id.js';
 import { type Instance, type InstancePlacement, isQueued, taskIdOf } from '../../records/instances.js';
+import type { Reservation } from '../../records/reservations.js';
 import type { AppSpec } from '../../spec/app-spec.js';
-import { isResidentApp } from '../../spec/app-traits.js';
+import { isResidentApp, persistentVolumesOf } from '../../spec/app-traits.js';
+import { volumeClassOf } from '../../spec/network-volumes.js';
 import { priorityOf } from '../../spec/priority.js';
 import { withDefaultSpread } from '../decisions/default-spread.js';
 import { requestedSecretVersions } from '../model/pinned-versions.js';
@@ -22,6 +24,7 @@ import { type InstanceStatus, type InstancesByStatus, PLACED_STATUSES } from '..
 import { launchKeyOf } from '../state/launch-failures.js';
 import { memberIndexOf } from '../state/member-indexes.js';
 import { findUnservedClass } from '../state/network-groups.js';
+import { isInventoryConfirmed } from '../state/reservation-inventory.js';
 import type { ServicesState } from '../state/services-state.js';
 import { listAwaitedHomes } from '../volumes/host-paths.js';
 import { reservationPlacementsOf } from '../volumes/residents.js';
@@ -212,9 +215,10 @@ function withOneVolumeCreator(demands: readonly PlacementDemand[]): readonly Pla
 function residentDemandOf(
   state: ServicesState,
   appEntry: AppEntry,
-  { hasMembers, volumeClasses }: AppSpec,
+  spec: AppSpec,
   instances: ReadonlyMap<string, Instance>,
 ): Partial<PlacementDemand> {
+  const { hasMembers, volumeClasses } = spec;
   const tasks = waitingOf(instances, instances.size).flatMap((task) => {
     if (!hasMembers) return task;
     const memberIndex = memberIndexOf(state, task.instanceId);
@@ -225,7 +229,8 @@ function residentDemandOf(
     waiting: added.length > 0 && state.orphanedCopyOf(appEntry.app.spec) ? [] : added,
     returning: tasks.flatMap((task) => {
       const reservation = state.reservations.get(task.instanceId);
-      return reservation !== undefined && state.mayLaunchOn(reservation) ? [{ ...task, home: reservation.place }] : [];
+      if (reservation === undefined || !state.mayLaunchOn(reservation)) return [];
+      return awaitsAddedVolume(state, spec, reservation) ? [] : [{ ...task, home: reservation.place }];
     }),
     placed: reservationPlacementsOf(state, appEntry),
     countsOf: undefined,
@@ -331,4 +336,20 @@ function placementsOf(byStatus: InstancesByStatus, group: readonly InstanceStatu
   for (const status of group)
     for (const { place } of byStatus[status].values()) if (place !== undefined) placements.push(place);
   return placements;
+}
+
+/**
+ * Whether the agent has yet to confirm a volume that an update adds. The master offers it as soon as it accepts the CREATE.
+ * A launch would record it as used, and if the CREATE then failed, it would count as lost and never be created again.
+ */
+function awaitsAddedVolume({ agents, inventory }: ServicesState, spec: AppSpec, reservation: Reservation): boolean {
+  const { agentId, volumes: used } = reservation.place;
+  const entry = inventory.of(reservation);
+  if (used === undefined || entry === undefined) return false;
+  const isConfirmed = (path: string) =>
+    used.some(({ containerPath }) => containerPath === path) ||
+    (entry.contents.volumes.has(path) && isInventoryConfirmed(agents.get(agentId)));
+  return persistentVolumesOf(spec).some(
+    ({ containerPath }) => volumeClassOf(spec, containerPath) === undefined && !isConfirmed(containerPath),
+  );
 }

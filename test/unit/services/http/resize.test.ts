@@ -52,6 +52,24 @@ it.each(['/v2/apps/shop/db', '/v2/groups/shop'])(
   },
 );
 
+it('creates an added volume again after a failure, although the master offered it before the agent had tried', async () => {
+  const { put, show, world } = await startDatabase();
+  await put({ instances: 0 });
+  world.cluster.broken.add('a1');
+  world.cluster.delaysResizes = true;
+  await put({ instances: 1, ...withVolumes({ data: 100, log: 50 }) });
+  world.cluster.delaysResizes = false;
+  world.advance(1_000);
+
+  world.cluster.broken.clear();
+  await put({ instances: 1 });
+  const { reservations, state } = await show();
+  expect(state).toBe('running');
+  expect(reservations.map(({ volumes }: { volumes: object[] }) => volumes)).toMatchObject([
+    [{ containerPath: 'data' }, { containerPath: 'log' }],
+  ]);
+});
+
 it('explains what a blocked resize lacks on which agent', async () => {
   const { put, show } = await startDatabase();
   await put({ mem: 5120 });
