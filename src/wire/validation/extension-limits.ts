@@ -1,6 +1,6 @@
 /**
- * The limits of extension API calls that clients also check. They are separate from the validators, so that a command does
- * not load those.
+ * The limits of extension API calls that clients also check. They have their own module, so that a command can
+ * import them without loading the validators.
  */
 
 export const MAX_SILENCE_SECONDS = 7 * 86_400;
