@@ -4,6 +4,7 @@ import type { NetworkMount } from '../../../wire/network-volumes.js';
 import type { SchedulerAgent } from '../../placement/scheduler-agent.js';
 import { type NetworkVolume, withFailure, withoutFailure } from '../../records/network-volumes.js';
 import type { Reservation } from '../../records/reservations.js';
+import { findNode } from '../state/network-groups.js';
 import { agentBlockingReason } from '../state/reservation-index.js';
 import { isInventoryConfirmed } from '../state/reservation-inventory.js';
 import { presenceOf } from '../state/reservation-states.js';
@@ -45,7 +46,8 @@ export function advanceVolume(
       return mustDetach ? toDetaching(volume) : volume;
     case 'mounting':
       if (isDeparting) return { ...volume, step: 'releasing' };
-      if (report?.mount === undefined || report.mount.state === 'mounting') return volume;
+      if (report === undefined || report.mount?.state === 'mounting') return volume;
+      if (report.mount === undefined) return releaseIfLeftBehind(index, reservation, volume, report);
       if (report.mount.state !== 'mounted') return afterMountFailure(context, volume, report);
       return report.isListed ? toHeld(volume) : volume;
     case 'held':
@@ -123,6 +125,22 @@ function beginAttachment(
   }
   index.assign(volume, agent.id);
   return { ...volume, step: 'attaching', nodeIds: [node.nodeId] };
+}
+
+/**
+ * Releases a volume that has no mount, and whose record names another node than its holder's. After a snapshot restore,
+ * a reservation can follow one of its volumes to the destination of a move that the others had not reached.
+ */
+function releaseIfLeftBehind(
+  index: StorageIndex,
+  reservation: Reservation,
+  volume: NetworkVolume,
+  { agent }: HolderReport,
+): NetworkVolume {
+  const { nodeIds = [], plugin } = volume;
+  const nodeId = findNode(agent, plugin)?.nodeId;
+  if (nodeId === undefined || nodeIds.includes(nodeId) || index.mountsOf(reservation, volume).length > 0) return volume;
+  return { ...volume, step: 'releasing', nodeIds: [...nodeIds, nodeId] };
 }
 
 function toHeld(volume: NetworkVolume): NetworkVolume {

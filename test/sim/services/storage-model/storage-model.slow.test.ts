@@ -36,6 +36,6 @@ it('keeps the invariants of storage for many seeds', { timeout: SOAK_MS + SEEDS 
 
 it('passes the seeds that have found faults', { timeout: 300_000 }, async () => {
   const play = await loadModel();
-  for (const seed of [724597, 732471, 737857])
+  for (const seed of [724597, 732471, 737857, 7320247, 7320390])
     expect((await play(scenarioOf(seed))).error, `seed ${seed}`).toBeUndefined();
 });
