@@ -237,6 +237,11 @@ export class ServicesSimulation {
     return true;
   }
 
+  /** True until the successor of a deposed scheduler has subscribed. Until then, it can report only what was stored. */
+  get awaitsSubscription(): boolean {
+    return this.#overlap?.deposed.isSubscribed === true;
+  }
+
   /** Advances virtual time, handling each deadline when it is due. */
   advance(ms: number): void {
     const end = this.elapsedMs + ms;

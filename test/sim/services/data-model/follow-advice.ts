@@ -19,6 +19,7 @@ const RETRY_FLAG = /--(replace|force|prune|finish|accept-data-risk)\b/g;
 export async function followAdvice(operator: Operator): Promise<void> {
   const { services, world } = operator;
   operator.note('repair');
+  while (world.awaitsSubscription) world.advance(1_000);
   operator.oracle.repairHosts = world.machines.flatMap(({ host, state }) => (state === 'gone' ? [] : host));
   const away = world.machines.filter(({ state }) => state === 'drained' || state === 'unreachable');
   for (const machine of away) world.setState(machine, 'up');
