@@ -50,7 +50,15 @@ function write(type: MessageType<object>, message: object): void {
  * required fields.
  */
 export function decodeProtobuf<T extends object>(type: MessageType<T>, bytes: Uint8Array): T | Rejection {
-  const reader = new ProtobufReader(bytes);
+  return decodeWith(type, new ProtobufReader(bytes));
+}
+
+/** Like `decodeProtobuf`, but the message's `bytes` fields are views that keep all of the input alive. */
+export function decodeProtobufShared<T extends object>(type: MessageType<T>, bytes: Uint8Array): T | Rejection {
+  return decodeWith(type, new ProtobufReader(bytes, true));
+}
+
+function decodeWith<T extends object>(type: MessageType<T>, reader: ProtobufReader): T | Rejection {
   let message: object;
   try {
     message = getProtobufDecoder(type)(reader);

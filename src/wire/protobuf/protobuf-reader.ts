@@ -22,6 +22,7 @@ const strictUtf8 = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 export class ProtobufReader {
   readonly #buffer: Buffer;
   readonly #view: DataView;
+  readonly #sharesInput: boolean;
   readonly #gathered: unknown[] = [];
   #gatheredCount = 0;
   #depth = 0;
@@ -33,7 +34,8 @@ export class ProtobufReader {
   /** Set by a decoder that finds a required field missing; see required.ts. */
   incomplete = false;
 
-  constructor(bytes: Uint8Array) {
+  constructor(bytes: Uint8Array, sharesInput = false) {
+    this.#sharesInput = sharesInput;
     this.#buffer = Buffer.isBuffer(bytes) ? bytes : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
     this.#view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
     this.end = bytes.length;
@@ -139,11 +141,12 @@ export class ProtobufReader {
     }
   }
 
-  /** Returns a copy, because a view would keep the whole input alive. */
+  /** Returns a copy unless `sharesInput` is set, because a view would keep the whole input alive. */
   bytes(): Uint8Array {
     const length = this.length();
     const from = this.#take(length);
     const buffer = this.#buffer;
+    if (this.#sharesInput) return buffer.subarray(from, from + length);
     if (length > SHORT_BYTES) return new Uint8Array(buffer.subarray(from, from + length));
     const copy = new Uint8Array(length);
     for (let index = 0; index < length; index += 1) copy[index] = buffer[from + index] as number;

@@ -1,7 +1,7 @@
 // proto2 rules that the property tests on valid messages do not cover.
 import { describe, expect, it } from 'vitest';
 import { isRejection, type Rejection } from '../../../src/base/rejection.js';
-import { decodeProtobuf, encodeProtobuf } from '../../../src/wire/codec.js';
+import { decodeProtobuf, decodeProtobufShared, encodeProtobuf } from '../../../src/wire/codec.js';
 import * as agent from '../../../src/wire/gen/agent.js';
 import * as extension from '../../../src/wire/gen/mesoctl-api.js';
 import * as mesos from '../../../src/wire/gen/mesos.js';
@@ -14,6 +14,17 @@ function errorMessageOf(value: object | Rejection): string {
   expect(value.code).toBe('malformed');
   return value.message;
 }
+
+it.for([
+  [decodeProtobuf, [1, 2]],
+  [decodeProtobufShared, [0, 0]],
+] as const)('%o returns the bytes %j after its input was overwritten', ([decode, expected]) => {
+  const input = bytes(0x0a, 2, 1, 2);
+  const { value } = decode(mesos.UUID, input) as mesos.UUID;
+  expect([...value]).toEqual([1, 2]);
+  input.fill(0);
+  expect([...value]).toEqual(expected);
+});
 
 describe('encodeProtobuf', () => {
   it('writes the bytes that protobuf prescribes', () => {

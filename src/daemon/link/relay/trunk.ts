@@ -8,7 +8,7 @@
 import type { Socket } from 'node:net';
 import type { Clock } from '../../../base/clock.js';
 import { isRejection } from '../../../base/rejection.js';
-import { decodeProtobuf, encodeProtobufRecord } from '../../../wire/codec.js';
+import { decodeProtobufShared, encodeProtobufRecord } from '../../../wire/codec.js';
 import { TrunkRecord, type TrunkRecord_Open } from '../../../wire/gen/mesoctl-link.js';
 import type { LinkCloseReason, LinkLimits } from '../link-protocol.js';
 import { RecordConnection } from '../record-connection.js';
@@ -140,7 +140,8 @@ export class Trunk {
   }
 
   #onPayload(payload: Buffer): void {
-    const received = decodeProtobuf(TrunkRecord, payload);
+    // A copy of each record would need memory outside the heap, and V8 does marking work at each such allocation.
+    const received = decodeProtobufShared(TrunkRecord, payload);
     if (isRejection(received)) {
       this.#connection.destroy('protocol', received.message);
       return;
