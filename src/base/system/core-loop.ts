@@ -66,6 +66,9 @@ export class CoreLoop<Event, Effect> {
    */
   #burst: readonly Event[] = [];
   #at = 0;
+  /** When the first event of `#queue` and of `#burst` was posted. */
+  #queueSinceMs = 0;
+  #burstSinceMs = 0;
   #scheduled: NodeJS.Immediate | undefined;
   /** Set while a batch window is open. */
   #batchTimer: NodeJS.Timeout | undefined;
@@ -92,9 +95,17 @@ export class CoreLoop<Event, Effect> {
     return this.#burst.length - this.#at + this.#queue.length;
   }
 
+  /** An upper bound of how long the oldest waiting event has waited, in ms. */
+  get delayMs(): number {
+    if (this.queueLength === 0) return 0;
+    const sinceMs = this.#at < this.#burst.length ? this.#burstSinceMs : this.#queueSinceMs;
+    return this.#options.clock.now().monotonicMs - sinceMs;
+  }
+
   /** Queues an event. Events posted in the same tick share a step, up to `maxStepEvents`. */
   post(event: Event): void {
     if (this.#isStopped) return;
+    if (this.#queue.length === 0) this.#queueSinceMs = this.#options.clock.now().monotonicMs;
     this.#queue.push(event);
     this.#schedule();
     if (this.#isEarlyStepPending || !this.#mayStepEarly()) return;
@@ -206,6 +217,7 @@ export class CoreLoop<Event, Effect> {
     const { continuesDueWork, core } = this.#options;
     if (continuesDueWork !== true || this.#isStopped || this.#at < this.#burst.length) return;
     if ((core.nextDeadlineMs() ?? Infinity) > nowMs) return;
+    this.#burstSinceMs = this.#queue.length === 0 ? nowMs : this.#queueSinceMs;
     this.#burst = [...this.#queue.splice(0), ...this.#options.ticks()];
     this.#at = 0;
   }
@@ -213,6 +225,7 @@ export class CoreLoop<Event, Effect> {
   #takeBatch(): readonly Event[] {
     if (this.#at === this.#burst.length) {
       this.#burst = this.#queue;
+      this.#burstSinceMs = this.#queueSinceMs;
       this.#queue = [];
       this.#at = 0;
     }

@@ -172,6 +172,11 @@ export class LinkAcceptor {
     return this.#registrations.length > 0;
   }
 
+  /** How long the oldest queued registration may have waited, in ms. */
+  get registrationDelayMs(): number {
+    return this.#registrations.delayMs;
+  }
+
   /** The handler to register in `HttpServerOptions.upgrades` under LINK_UPGRADE_PROTOCOL. */
   readonly upgrade: UpgradeHandler = (request, socket, head, caller) => this.#accept(request, socket, head, caller);
 

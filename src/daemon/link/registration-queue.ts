@@ -30,6 +30,7 @@ export const MAX_WAITING_COUNT = 200_000;
 
 interface Entry {
   registration: QueuedRegistration;
+  readonly sinceMs: number;
 }
 
 export class RegistrationQueue {
@@ -39,6 +40,8 @@ export class RegistrationQueue {
   #front = this.#entries.values();
   readonly #byConnection = new Map<number, Map<number, Entry>>();
   #waitingBytes = 0;
+  /** No entry is older than this. */
+  #frontSinceMs = 0;
   /** Remaining budget of the current batch. */
   #budget = { ...BATCH_LIMIT };
   /** Timer that refills the budget while the master is busy. */
@@ -54,12 +57,18 @@ export class RegistrationQueue {
     return this.#entries.size;
   }
 
+  /** An upper bound of how long the oldest registration has waited, in ms. */
+  get delayMs(): number {
+    return this.#entries.size === 0 ? 0 : performance.now() - this.#frontSinceMs;
+  }
+
   /** Enqueues a registration. It is admitted immediately if the queue is empty and this tick has budget left. */
   join(registration: QueuedRegistration): void {
     const { bytes, channel, connectionId } = registration;
     const ofConnection = this.#byConnection.get(connectionId) ?? new Map<number, Entry>();
     const held = ofConnection.get(channel);
-    const entry = held ?? { registration };
+    const entry = held ?? { registration, sinceMs: performance.now() };
+    if (this.#entries.size === 0) this.#frontSinceMs = entry.sinceMs;
     this.#waitingBytes += bytes - (held?.registration.bytes ?? 0);
     entry.registration = registration;
     this.#byConnection.set(connectionId, ofConnection.set(channel, entry));
@@ -85,7 +94,10 @@ export class RegistrationQueue {
     while (this.#entries.size > 0 && (this.#hasBudget || this.#isOverfull)) {
       const { value: entry } = this.#front.next();
       if (entry === undefined) this.#front = this.#entries.values();
-      else this.#admit(entry);
+      else {
+        this.#frontSinceMs = entry.sinceMs;
+        this.#admit(entry);
+      }
     }
   }
 

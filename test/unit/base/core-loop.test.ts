@@ -26,3 +26,28 @@ it.for([
   expect(loop.queueLength).toBe(980 - burstMs);
   loop.stop();
 });
+
+it('reports how long its oldest event has waited', async () => {
+  let monotonicMs = 100;
+  const loop = new CoreLoop<number, never>({
+    core: { step: () => [], nextDeadlineMs: () => undefined },
+    clock: { now: () => ({ monotonicMs, unixMs: 0 }) },
+    maxStepEvents: 1,
+    ticks: () => [],
+    perform: () => {},
+    onFatal: (error) => expect.fail(String(error)),
+  });
+  const delays = [loop.delayMs];
+  loop.post(1);
+  monotonicMs = 110;
+  loop.post(2);
+  delays.push(loop.delayMs);
+  await nextTurn();
+  loop.post(3);
+  monotonicMs = 130;
+  delays.push(loop.delayMs);
+  await nextTurn();
+  delays.push(loop.delayMs);
+  await nextTurn();
+  expect([...delays, loop.delayMs]).toEqual([0, 10, 30, 20, 0]);
+});

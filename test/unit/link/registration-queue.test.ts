@@ -40,6 +40,18 @@ test('admits one batch of registrations immediately and one per tick, in order',
   expect(many.admitted).toEqual([...many.admitted.keys()]);
 });
 
+test('reports how long the oldest registration may have waited', async () => {
+  const now = vi.spyOn(performance, 'now').mockReturnValue(1_000);
+  onTestFinished(() => now.mockRestore());
+  const { line } = new QueueFixture(2, BATCH_LIMIT.bytes);
+  now.mockReturnValue(1_500);
+  for (const channel of [0, 1]) line.join({ connectionId: 9, channel, bytes: BATCH_LIMIT.bytes, admit: () => {} });
+  now.mockReturnValue(1_700);
+  const delays = [line.delayMs];
+  while (line.length > 0) delays.push(await nextTurn().then(() => line.delayMs));
+  expect(delays).toEqual([700, 700, 200, 0]);
+});
+
 test('admits fewer large registrations per batch, but at least one', async () => {
   expect(await new QueueFixture(5, BATCH_LIMIT.bytes / 2).counts()).toEqual([2, 4, 5]);
   expect(await new QueueFixture(3, BATCH_LIMIT.bytes * 10).counts()).toEqual([1, 2, 3]);

@@ -71,6 +71,8 @@ export interface MasterCoreOptions {
    * agent certificates.
    */
   readonly ownerOf?: ((agentId: string) => string | undefined) | undefined;
+  /** Returns how long the master's oldest unprocessed input may have waited, in ms. By default, none waits. */
+  readonly inputDelayMs?: (() => number) | undefined;
   /**
    * Maximum units of incremental work per step (default 500). A unit, such as one task or message, takes 2 to 10
    * microseconds. The budget does not affect results.

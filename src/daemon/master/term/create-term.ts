@@ -83,8 +83,9 @@ export function createTerm(owner: MasterShell, deps: TermDeps): MasterTerm {
     random: createBufferedRandom(),
     startedAt: deps.startedAt,
     ownerOf: owners && ((agentId) => owners.ownerOf(agentId)),
+    inputDelayMs: () => term.links.registrationDelayMs + term.loop.delayMs,
   });
-  return new MasterTerm({
+  const term: MasterTerm = new MasterTerm({
     config,
     logger,
     clock: systemClock,
@@ -117,4 +118,5 @@ export function createTerm(owner: MasterShell, deps: TermDeps): MasterTerm {
     },
     onFatal: (error) => deps.onFatal(error),
   });
+  return term;
 }

@@ -39,6 +39,12 @@ export const MAX_STEP_EVENTS = 64;
  */
 export const STEP_TIME_PER_TICK_MS = 25;
 
+/**
+ * The limit to which that time grows while the core is behind. Links are read and registrations are admitted in every
+ * tick, so with a fixed time the core's queue could grow without bound.
+ */
+const MAX_STEP_TIME_PER_TICK_MS = 100;
+
 /** The additional time for steps that run while the sockets of a tick are still being read, in ms. */
 export const EARLY_STEP_TIME_PER_TICK_MS = 50;
 
@@ -53,6 +59,7 @@ export class EventLoop {
       clock: options.clock,
       maxStepEvents: MAX_STEP_EVENTS,
       burstMs: STEP_TIME_PER_TICK_MS,
+      maxBurstMs: MAX_STEP_TIME_PER_TICK_MS,
       earlyStepBudgetMs: () => (options.allowsLongTicks?.() === true ? EARLY_STEP_TIME_PER_TICK_MS : 0),
       isUnderLoad: options.isAccepting,
       ticks: () => [{ kind: 'tick' }],
@@ -64,6 +71,11 @@ export class EventLoop {
   /** Number of events queued for the core. */
   get queueLength(): number {
     return this.#loop.queueLength;
+  }
+
+  /** How long the oldest queued event may have waited, in ms. */
+  get delayMs(): number {
+    return this.#loop.delayMs;
   }
 
   /** Queues an event for the core. Events of one tick are batched up to the step limit. */

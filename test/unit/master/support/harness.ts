@@ -105,6 +105,8 @@ export class Harness {
   readonly answers = new Map<RequestId, HttpOutcome | 'stream'>();
   /** The offset of the wall clock, in ms. */
   aheadMs = 0;
+  /** How long the master's unprocessed input has waited, in ms. */
+  inputDelayMs = 0;
   /** While true, proposals wait in `heldProposals`. */
   holdsProposals = false;
   readonly heldProposals: Propose[] = [];
@@ -139,6 +141,7 @@ export class Harness {
       // The scenarios are small, and would otherwise never have an encoded live task.
       maxDecodedTasks: 0,
       ownerOf: options.ownerOf,
+      inputDelayMs: () => this.inputDelayMs,
     });
     if (options.elect !== false) this.elect();
   }

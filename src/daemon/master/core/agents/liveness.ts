@@ -1,7 +1,8 @@
 /**
  * Agent health checking. After `maxAgentPingTimeouts` unanswered pings, or `agentReregisterTimeoutMs` without a link,
  * an agent is marked unreachable, subject to the removal rate limit. A pong or re-registration before then cancels the
- * removal. Pings to a disconnected agent count as missed. See src/wire/proto/DESIGN.md#agent-liveness.
+ * removal. Pings to a disconnected agent count as missed. The master's own backlog never counts against an
+ * agent. See src/wire/proto/DESIGN.md#agent-liveness.
  */
 
 import { sendToAgent } from '../events/agent.js';
@@ -12,7 +13,7 @@ import type { Context } from '../step/context.js';
 import { nextDueTimeMs } from '../step/periodic.js';
 import { markUnreachable } from './departure.js';
 
-/** If a ping is later than this share of its interval, the master is overloaded, and the answer may be waiting unread. */
+/** If a ping or the master's input is delayed by more than this share of the interval, the answer may be waiting in the master. */
 const MAX_PING_DELAY = 0.1;
 
 /**
@@ -40,12 +41,18 @@ function createPingBatch(context: Context, dueMs: number): AgentRecord[] {
   context.pingBatches.set(dueMs, batch);
   context.timers.arm(dueMs, () => {
     context.pingBatches.delete(dueMs);
-    for (const agent of batch) if (!agent.isRemoved) ping(context, agent, dueMs);
+    const undecided = countUndecidedPings(context);
+    for (const agent of batch) if (!agent.isRemoved) ping(context, agent, dueMs, undecided);
   });
   return batch;
 }
 
-function ping(context: Context, agent: AgentRecord, dueMs: number): void {
+/** Returns how many of an agent's latest pings may have an answer that the master has received, but not yet processed. */
+function countUndecidedPings({ config, inputDelayMs }: Context): number {
+  return Math.max(0, Math.ceil(inputDelayMs() / config.agentPingTimeoutMs - MAX_PING_DELAY));
+}
+
+function ping(context: Context, agent: AgentRecord, dueMs: number, undecided: number): void {
   const { agentPingTimeoutMs, maxAgentPingTimeouts } = context.config;
   const nowMs = context.now.monotonicMs;
   // A confirmed message is as good as an answered ping, so the interval restarts from it.
@@ -58,12 +65,14 @@ function ping(context: Context, agent: AgentRecord, dueMs: number): void {
   agent.wasPinged = true;
   if (agent.awaitsPong) {
     agent.missedPings++;
-    if (nowMs - dueMs <= MAX_PING_DELAY * agentPingTimeoutMs) markIfSilent(context, agent);
+    if (agent.missedPings > undecided && nowMs - dueMs <= MAX_PING_DELAY * agentPingTimeoutMs)
+      markIfSilent(context, agent);
   }
   agent.awaitsPong = true;
   agent.wasHeardSincePing = false;
   sendToAgent(context, agent, { ping: { connected: true } });
-  if (agent.missedPings >= maxAgentPingTimeouts) scheduleUnreachable(context, agent, 'the agent did not answer pings');
+  if (agent.missedPings - undecided >= maxAgentPingTimeouts)
+    scheduleUnreachable(context, agent, 'the agent did not answer pings');
 }
 
 /** Reports an agent from which nothing has arrived since the previous ping. Its offers and tasks are not affected. */

@@ -56,6 +56,7 @@ export class Context {
   readonly watchers = new Watchers();
   readonly allocation: AllocationSchedule;
   readonly removals: AgentRemovalRateLimiter;
+  readonly inputDelayMs: () => number;
   readonly #ownerOf: MasterCoreOptions['ownerOf'];
   now: Instant;
   teams = NO_TEAMS;
@@ -76,6 +77,7 @@ export class Context {
     this.random = options.random;
     this.maxDecodedTasks = options.maxDecodedTasks ?? MAX_DECODED_TASKS;
     this.now = options.startedAt;
+    this.inputDelayMs = options.inputDelayMs ?? (() => 0);
     this.#ownerOf = options.ownerOf;
     this.state = new MasterState(options.masterInfo.id);
     this.allocation = new AllocationSchedule(this.timers, options.config.allocationIntervalMs);
