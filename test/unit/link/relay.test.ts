@@ -1,7 +1,8 @@
 // Tests relayed agent links across leader changes and standby failures.
 import { once } from 'node:events';
 import { createServer, type Socket } from 'node:net';
-import { afterEach, describe, expect, test } from 'vitest';
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import { afterEach, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { assertPresent } from '../../../src/base/assert.js';
 import { seededRandom } from '../../../src/base/random.js';
 import { type DialOutcome, dialLink } from '../../../src/daemon/link/link-dial.js';
@@ -282,6 +283,21 @@ describe('failover of relayed agents', () => {
     for (const trunk of a.sockets.trunks) trunk.pause();
     a.clock.advance(TIMES.graceMs + 1);
     await until('the connection closes', () => a.closed.includes(connectionId));
+  });
+
+  test('does not start when the leader stalls after reading its input', async () => {
+    vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval'] });
+    onTestFinished(() => void vi.useRealTimers());
+    const [a, b, c] = await startThree();
+    await pong(await up(new FakeAgent([b, c]), 'up 1 carried'), a);
+    vi.advanceTimersByTime(TIMES.sweepMs);
+    a.clock.advance(TIMES.graceMs + 1);
+    for (const trunk of a.sockets.trunks) trunk.pause();
+    await nextTurn();
+    expect(a.closed).toEqual([]);
+    vi.advanceTimersByTime(TIMES.sweepMs);
+    await nextTurn();
+    expect(a.closed).toHaveLength(1);
   });
 
   test('completes before the last ping at any cluster size', () => {

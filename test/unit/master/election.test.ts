@@ -85,6 +85,19 @@ describe('after a master failover', () => {
     expect([...harness.store.state().unreachable.keys()]).toEqual([all[5]?.id]);
   });
 
+  it('no agent is marked unreachable early while its registration may be waiting in the master', () => {
+    const before = new Harness();
+    const [back, missing] = [0, 1].map((at) => before.agent({ ip: `10.0.0.${at}` }).register());
+    const config = { absentAgentTimeoutMs: 10_000, agentReregisterTimeoutMs: 600_000 };
+    const harness = successorOf({ harness: before }, { config }, 0);
+    back?.moveTo(harness).reregister();
+    harness.inputDelayMs = 30_000;
+    harness.advance(30_000);
+    expect(harness.store.state().unreachable.size).toBe(0);
+    harness.advance(10_000);
+    expect([...harness.store.state().unreachable.keys()]).toEqual([missing?.id]);
+  });
+
   it('a previously connected framework is removed after the longer of the two timeouts', () => {
     const before = runningPair(['t'], { failover_timeout: 10 });
     const config = { agentReregisterTimeoutMs: 120_000 };

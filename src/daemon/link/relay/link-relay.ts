@@ -72,7 +72,10 @@ export class LinkRelay {
       },
     };
     // Sweep after pending input has been read, so that a stalled master does not time out healthy peers.
-    this.#sweep = setInterval(() => setImmediate(() => this.#onSweep()), deps.times.sweepMs);
+    this.#sweep = setInterval(() => {
+      const readUntilMs = deps.clock.now().monotonicMs;
+      setImmediate(() => this.#onSweep(readUntilMs));
+    }, deps.times.sweepMs);
     this.#unsubscribeKeys = deps.keys?.onChange(({ revoked }) => this.#closeRevoked(revoked));
   }
 
@@ -197,11 +200,12 @@ export class LinkRelay {
       if (revoked?.has(peer.nodeId ?? '') === true) connection.close('closed', "the agent's certificate was revoked");
   }
 
-  #onSweep(): void {
+  /** Input that arrived after `readUntilMs` may be unread, because this process can stall between its reads and this call. */
+  #onSweep(readUntilMs: number): void {
     if (this.#isClosed) return;
+    this.#trunks.sweep(readUntilMs);
+    this.#dialer.sweep(readUntilMs);
     const { monotonicMs } = this.#deps.clock.now();
-    this.#trunks.sweep(monotonicMs);
-    this.#dialer.sweep(monotonicMs);
     for (const link of this.#links) link.sweep(monotonicMs);
     this.#logCounts();
   }

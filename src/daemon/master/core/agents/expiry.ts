@@ -15,10 +15,7 @@ import { agentQueueKey } from '../step/keyed-queue.js';
 import { incrementAgentRemovalMetrics, logRegistryRejection, recordUnreachableAgent } from './departure.js';
 
 const MAX_EARLY_EXPIRY_PERCENT = 50;
-/**
- * Required time since the last re-registration, in ms. While agents return more often, the missing ones may just be
- * queued.
- */
+/** How long the processed input must be free of returning agents, in ms. Until then, the missing ones may be on their way. */
 const QUIET_PERIOD_MS = 5_000;
 
 /**
@@ -27,7 +24,7 @@ const QUIET_PERIOD_MS = 5_000;
  * get the full timeout. `admitted` is the number of agents in the registry at the election.
  */
 export function expireMissingAgentsEarly(context: Context, admitted: number): void {
-  if (context.now.monotonicMs < context.state.lastReregistrationMs + QUIET_PERIOD_MS) {
+  if (context.now.monotonicMs - context.inputDelayMs() < context.state.lastReregistrationMs + QUIET_PERIOD_MS) {
     context.after(QUIET_PERIOD_MS, () => expireMissingAgentsEarly(context, admitted));
     return;
   }
