@@ -19,8 +19,11 @@ export interface QueuedRegistration {
 export const BATCH_LIMIT = { count: 32, bytes: 64 * 1024 };
 /** A busy master still admits one batch per interval, so that agents can reregister under any load. */
 export const BATCH_INTERVAL_WHEN_BUSY_MS = 10;
-/** Maximum number of overdue batches admitted together when a tick took longer than `BATCH_INTERVAL_WHEN_BUSY_MS`. */
-export const MAX_BATCHES_PER_TICK = 3;
+/**
+ * Maximum number of overdue batches admitted together when a tick took longer than `BATCH_INTERVAL_WHEN_BUSY_MS`. Even a
+ * slow machine processes that many within the core's time for a tick (master/term/event-loop.ts).
+ */
+export const MAX_BATCHES_PER_TICK = 6;
 /**
  * Queue limits, above which the oldest entries are admitted immediately. The count limit covers the memory overhead of
  * small entries.
@@ -44,6 +47,7 @@ export class RegistrationQueue {
   #frontSinceMs = 0;
   /** Remaining budget of the current batch. */
   #budget = { ...BATCH_LIMIT };
+  #refilledMs = performance.now();
   /** Timer that refills the budget while the master is busy. */
   #pause: NodeJS.Timeout | undefined;
   #nextTick: NodeJS.Immediate | undefined;
@@ -118,9 +122,8 @@ export class RegistrationQueue {
   }
 
   #refillLater(): NodeJS.Timeout {
-    const sinceMs = performance.now();
     return setTimeout(() => {
-      const due = Math.floor((performance.now() - sinceMs) / BATCH_INTERVAL_WHEN_BUSY_MS);
+      const due = Math.floor((performance.now() - this.#refilledMs) / BATCH_INTERVAL_WHEN_BUSY_MS);
       this.#refill(Math.min(Math.max(due, 1), MAX_BATCHES_PER_TICK));
     }, BATCH_INTERVAL_WHEN_BUSY_MS);
   }
@@ -128,6 +131,7 @@ export class RegistrationQueue {
   #refill(batches: number): void {
     clearTimeout(this.#pause);
     this.#pause = undefined;
+    this.#refilledMs = performance.now();
     this.#budget = { count: batches * BATCH_LIMIT.count, bytes: batches * BATCH_LIMIT.bytes };
   }
 

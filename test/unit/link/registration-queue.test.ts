@@ -82,8 +82,9 @@ test.each([
   });
   const busy = new QueueFixture(10, BATCH_LIMIT.bytes);
   busy.isBusy = true;
-  await nextTurn();
+  // The time passes before the queue's turn in the tick, as it does during reads and steps.
   clock.mockReturnValue(intervals * BATCH_INTERVAL_WHEN_BUSY_MS);
+  await nextTurn();
   vi.advanceTimersByTime(BATCH_INTERVAL_WHEN_BUSY_MS);
   for (let turn = 0; turn < 5; turn++) await nextTurn();
   expect(busy.admitted).toHaveLength(1 + lots);
