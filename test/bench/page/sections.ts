@@ -40,14 +40,14 @@ export const SECTIONS: Readonly<Record<string, Section>> = {
     runs: [
       {
         column: `${SECURED}, 4,000 agents`,
-        line: 'mix 4000 --secured --phases steady,takeover',
-        quick: `${QUICK_MIX} --secured --phases takeover`,
+        line: 'mix 4000 --secured --phases steady,rack,takeover',
+        quick: `${QUICK_MIX} --secured --phases steady,rack,takeover`,
       },
       { column: `${OPEN}, 4,000 agents`, line: 'mix 4000', quick: QUICK_MIX },
       {
         column: `${SECURED}, 50,000 agents`,
-        line: 'mix 50000 --secured --scale 1 --phases steady,rack,takeover --limit join=300 --limit fill=900 --limit takeover=400',
-        quick: `${QUICK_MIX} --secured --phases steady,rack`,
+        line: 'mix 50000 --secured --scale 1 --phases takeover --limit join=300 --limit fill=900 --limit takeover=400',
+        quick: `${QUICK_MIX} --secured --phases takeover`,
       },
     ],
   },
