@@ -35,10 +35,10 @@ export function checkReports({ app, isFine }: Reports, { cluster, definition, qu
     throw new Violation('reports', `${app.id} (${app.state}, ${app.ready}/${app.wanted}): ${what}, but ${facts}`);
   };
   if (app.wanted !== instances) fail('the wanted count is reported');
-  if (cluster.world.awaitsSubscription) return;
   // The scheduler cannot know yet that a task on an unreachable agent has terminated.
   if (!isNoticed && [...cluster.states.values()].some((state) => state === 'lost' || state === 'recovering')) return;
-  if (app.ready > up.length) fail('too many instances are reported ready');
+  // A successor reports the stored readiness until it has subscribed.
+  if (app.ready > up.length && !cluster.world.awaitsSubscription) fail('too many instances are reported ready');
   if (app.state === 'running' && current < instances) fail('app list says "running"');
   // Readiness is only checked during a deployment.
   if (app.state === 'running' && !isGood(release) && !release.checks.includes('readiness') && isNoticed)

@@ -129,7 +129,7 @@ class Session {
     // Several machines can have a stale mount of one volume, which the scheduler deletes one at a time.
     for (let round = 0; round < operator.machines.length && this.#deleteStaleMounts(); round++) operator.run(70);
     if (operator.restoreCount === 0) return;
-    // An attach fails only after the restored scheduler has waited for all agents.
+    // The operator acts on a failed attach, which can come minutes after the restore.
     operator.run(90);
     this.#detachUnknownNodes();
     for (const name of this.workloads.keys()) this.#acceptNewerDisks(name);
