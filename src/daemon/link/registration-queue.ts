@@ -20,8 +20,8 @@ export const BATCH_LIMIT = { count: 32, bytes: 64 * 1024 };
 /** A busy master still admits one batch per interval, so that agents can reregister under any load. */
 export const BATCH_INTERVAL_WHEN_BUSY_MS = 10;
 /**
- * Maximum number of overdue batches admitted together when a tick took longer than `BATCH_INTERVAL_WHEN_BUSY_MS`. Even a
- * slow machine processes that many within the core's time for a tick (master/term/event-loop.ts).
+ * Maximum number of overdue batches admitted together when a tick took longer than `BATCH_INTERVAL_WHEN_BUSY_MS`. The
+ * core must be able to process that many within its time for one tick (master/term/event-loop.ts), or its queue grows.
  */
 export const MAX_BATCHES_PER_TICK = 6;
 /**

@@ -140,7 +140,7 @@ export class Trunk {
   }
 
   #onPayload(payload: Buffer): void {
-    // A copy of each record would need memory outside the heap, and V8 does marking work at each such allocation.
+    // Forward a view of the record, as a direct link does. A copy would cost an allocation for every frame.
     const received = decodeProtobufShared(TrunkRecord, payload);
     if (isRejection(received)) {
       this.#connection.destroy('protocol', received.message);

@@ -15,7 +15,7 @@ import { agentQueueKey } from '../step/keyed-queue.js';
 import { incrementAgentRemovalMetrics, logRegistryRejection, recordUnreachableAgent } from './departure.js';
 
 const MAX_EARLY_EXPIRY_PERCENT = 50;
-/** How long the processed input must be free of returning agents, in ms. Until then, the missing ones may be on their way. */
+/** Required time without a re-registration, in ms. Time for which the master has not yet processed its input does not count. */
 const QUIET_PERIOD_MS = 5_000;
 
 /**

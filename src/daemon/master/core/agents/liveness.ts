@@ -1,8 +1,8 @@
 /**
  * Agent health checking. After `maxAgentPingTimeouts` unanswered pings, or `agentReregisterTimeoutMs` without a link,
  * an agent is marked unreachable, subject to the removal rate limit. A pong or re-registration before then cancels the
- * removal. Pings to a disconnected agent count as missed. The master's own backlog never counts against an
- * agent. See src/wire/proto/DESIGN.md#agent-liveness.
+ * removal. Pings to a disconnected agent count as missed. A ping does not count while its answer may be in
+ * the master's own queue. See src/wire/proto/DESIGN.md#agent-liveness.
  */
 
 import { sendToAgent } from '../events/agent.js';
